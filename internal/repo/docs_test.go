@@ -28,7 +28,7 @@ func TestDocsNameWhatThereIs(t *testing.T) {
 		t.Fatalf("no pages: %v", err)
 	}
 	files := 0
-	for _, page := range append(pages, "README.md", "CONTRIBUTING.md", "docs/README.md", "docs/start-here.md", "internal/testkit/faults/README.md") {
+	for _, page := range append(pages, "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "docs/README.md", "docs/start-here.md", "internal/testkit/faults/README.md") {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)

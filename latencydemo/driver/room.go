@@ -28,9 +28,6 @@ type Look struct {
 	// Doubts says what could not be asked. Each completes "the bench cannot rule out that", and ends with the reason, as in
 	// "the load fills the server's memory, because the user may not call INFO". See Told.OrDoubt.
 	Doubts []string
-	// Audits look for harm that is yet to come, as where a server applies a limit only now and then. The benchmark calls those of
-	// the last Look, after the load. Each returns a clause that says what is about to happen, or "".
-	Audits []func(context.Context) (threat string, err error)
 }
 
 // Room is something limited that the load takes up, such as a server's memory, or the length of a stream of the user's.
@@ -39,7 +36,7 @@ type Room struct {
 	// ends of a path on one server.
 	Name     string
 	WhenFull Overflow
-	Hint     string // a way to measure without filling it, other than a smaller load
+	Hint     string // a way to measure without filling it, other than a smaller load; with DropsOld, it comes first
 
 	Unit Unit  // of the next six fields
 	Size int64 // the limit
@@ -65,14 +62,19 @@ type Room struct {
 	// Age is how old Free may be, if the server renews it only now and then.
 	Age time.Duration
 	// Overflowed counts what WhenFull has hit since Survey, by the server's own counters: keys, or messages of others. For
-	// RefusesWrites, any number above 0 says that the server has been full.
+	// RefusesWrites and DropsOld, any number above 0 says that the room has become full.
 	Overflowed int64
 	// CountAge is how old Overflowed is, if the server tells it only now and then. The verdict waits for a count from after the load.
 	CountAge time.Duration
 	// CountsOwn is true if Overflowed also counts deliveries to the trial's own subscribers. The benchmark subtracts what those lack.
 	CountsOwn bool
-	// Unseen is "", or the reason why the driver knows the limit but not who has yet to read what it drops, as "the user may not
-	// describe all groups". The benchmark then takes all of that for unread, also with DropsRead. If it could not ask, state the doubt too.
+	// OnlyBench is true while a stream with DropsOld holds no messages but those of this run and earlier ones. The load may then push
+	// them out. The benchmark looks often, so that the driver can notice a message of others before the stream has turned over.
+	OnlyBench bool
+	// Unknown is "", or the reason why the driver cannot tell Size or Free of a stream with DropsOld. No load fits then.
+	Unknown string
+	// Unseen is "", or the reason why the driver must assume the worst of what it cannot see: with DropsOld whose messages the stream
+	// holds, as "the user may not read it", and otherwise how much waits for the readers of others.
 	Unseen string
 }
 
@@ -94,14 +96,11 @@ const (
 type Overflow int
 
 const (
-	RefusesWrites Overflow = iota // it refuses or blocks the writes of others, or fails
-	EvictsKeys                    // it deletes the keys of others
-	DropsUnread                   // it deletes messages that somebody has yet to read
-	// DropsRead deletes old messages that every listed consumer has acknowledged, in a stream that the user has named. The benchmark
-	// announces and counts that, but lets it happen. One limit can be two rooms, of which this one is full first. Report it only for
-	// a stream and readers whose whole configuration the driver understands. In any other, all messages are unread.
-	DropsRead
-	CutsOffReaders // it disconnects a subscriber of others
-	EvictsClients  // it disconnects clients of its choice, which may be those of others
-	CutsOffNodes   // it disconnects a replica, or another node of its cluster
+	RefusesWrites  Overflow = iota // it refuses or blocks the writes of others, or fails
+	EvictsKeys                     // it deletes the keys of others
+	DropsUnread                    // it deletes messages that somebody has yet to read
+	DropsOld                       // it deletes the oldest messages of a stream that the user has named, or of a copy, whoever has read them
+	CutsOffReaders                 // it disconnects a subscriber of others
+	EvictsClients                  // it disconnects clients of its choice, which may be those of others
+	CutsOffNodes                   // it disconnects a replica, or another node of its cluster
 )

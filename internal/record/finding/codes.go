@@ -102,7 +102,7 @@ var (
 var (
 	// The user stopped the trial, for example with Ctrl-C. A run that is still going on or was killed is `unfinished`.
 	CodeInterrupted = reason("interrupted", BlameCase, CauseInterrupted, "run it again, or resume the session")
-	// During the run, a server in use evicted keys, dropped unread messages of others, or was full. The load may be the cause.
+	// During the run, a server in use evicted keys, dropped messages of others, or was full. The load may be the cause.
 	CodeHarmed = reason("harmed", BlameCase, CauseUnsuitableCase, "tell those who use the server, and measure a copy of it")
 	// The server or this machine had too little room. The bench refused or stopped the load or, in a warning, held it back for a moment.
 	CodeNoRoom = reason("no-room", BlameCase, CauseUnsuitableCase, "make the load smaller, or measure a server with more room")
@@ -270,8 +270,6 @@ var (
 	CodeSharedDelays = warning("shared-delays", BlameCase, "use --topology processes, which tells bench and broker apart")
 	// The stamp of the bench covers the first bytes of a payload file that is text, or goes to a stream that your own consumers may read.
 	CodeStamped = warning("stamped", BlameCase, "write {stamp} into a text value of the file")
-	// Old messages acknowledged by every consumer that the server lists left a stream of yours by its retention, or may soon.
-	CodeRetention = warning("retention", BlameCase, "leave --stream out if you want to keep such messages")
 	// The run was made worse on purpose.
 	CodeCanary = warning("canary", BlameCase, "use the run only to try a gate")
 	// The run ended at its limit of deliveries or of time, before it was large enough.
@@ -282,6 +280,8 @@ var (
 	CodeShortWarmup = warning("short-warmup", BlameCase, "raise --warmup")
 	// The latency was still falling during the measurement, so it is not that of a warm server.
 	CodeStillFalling = warning("still-falling", BlameCase, "run it again, or raise --warmup")
+	// The warning is from a record of an older release, whose load could push out old messages of yours that had been acknowledged.
+	CodeRetention = warning("retention", BlameCase, "the record is of an older release: read the text")
 	// The warning is from a record that was written before findings had codes.
 	CodeOldWarning = warning("old-warning", BlameCase, "the record is of an older release: read the text")
 )

@@ -101,6 +101,8 @@ func (g *Guard) stop() {
 	switch {
 	case p.harmed():
 		why = "because " + p.Name + " was full"
+	case p.Unknown != "":
+		why = fmt.Sprintf("before it could %s: %s", p.threat(), p.whyUnknown())
 	case p.err != nil:
 		why = fmt.Sprintf("because the server no longer told how full %s is: %v", p.Name, p.err)
 	}
@@ -129,10 +131,11 @@ func (g *Guard) look(ctx context.Context) {
 	defer g.looking.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
-	allowed := int64(unlimited)
+	allowed, watched := int64(unlimited), int64(unlimited)
 	for _, s := range g.sites {
 		s.look(ctx, g.settled.Load(), g.deliveredSoFar(), g.lacking)
 		for _, r := range s.rooms {
+			watched = min(watched, r.watchedEvery())
 			if most := g.allowanceIn(place{s, r}); most < allowed {
 				allowed, g.tightest = most, place{s, r}
 			}
@@ -142,7 +145,7 @@ func (g *Guard) look(ctx context.Context) {
 		const renewAfter = 4 // a quarter, so that the answer comes before the rest is used up
 		taken := g.taken.Load()
 		g.allowed.Store(allowed)
-		g.renewAt.Store(taken + (allowed-taken)/renewAfter)
+		g.renewAt.Store(taken + min(watched, (allowed-taken)/renewAfter))
 	}
 }
 

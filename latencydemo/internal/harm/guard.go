@@ -40,7 +40,6 @@ type Guard struct {
 
 	looking  sync.Mutex // held during a look
 	sites    []*site
-	refused  bool  // by Admit
 	tightest place // the room that has set allowed
 }
 
@@ -61,27 +60,15 @@ func NewGuard(ctx context.Context, load Load, sites ...Site) *Guard {
 	return g
 }
 
-// acknowledged is all that the bench knows of the messages that it lets go.
-const acknowledged = "acknowledged by every consumer that the server lists"
-
 // Admit returns a *cli.UsageError if the load cannot fit. Otherwise it returns what the user should know before the load.
 func (g *Guard) Admit() (notices finding.Findings, err error) {
 	g.looking.Lock()
 	defer g.looking.Unlock()
 	for _, s := range g.sites {
-		var retiring []string
 		for _, r := range s.rooms {
-			if r.limitsLoad() && !r.Guessed && r.need(g.load) > float64(r.usable) {
-				g.refused = true
+			if r.refuses(g.load) {
 				return nil, g.refusal(place{s, r})
 			}
-			if r.retires() {
-				retiring = append(retiring, r.Name)
-			}
-		}
-		if len(retiring) > 0 {
-			notices = append(notices, finding.CodeRetention.Warning(
-				"%sold messages %s will go if the load fills %s", s.Label, acknowledged, firstFew(retiring)))
 		}
 		notices = append(notices, s.notRuledOut()...)
 	}
@@ -100,9 +87,10 @@ func (g *Guard) NeedsDeliveries() bool {
 	return slices.ContainsFunc(g.sites, func(s *site) bool { return slices.ContainsFunc(s.rooms, depends) })
 }
 
-func firstFew(names []string) string { return phrase.List(phrase.FirstFew(names, 3)) }
-
 func (g *Guard) refusal(p place) error {
+	if p.Unknown != "" {
+		return &cli.UsageError{Err: finding.CodeNoRoom.Errorf("%sthe load could %s: %s", p.Label, p.threat(), p.whyUnknown()), Hint: p.Hint}
+	}
 	const smallestRun = 20 // messages
 	smaller := phrase.Either(p.PerConn > 0, "make room, or use fewer clients", "make room")
 	if fit := p.messagesIn(p.usable - int64(g.load.Conns)*p.PerConn); p.Frees && fit >= smallestRun {
@@ -128,30 +116,19 @@ func (s *site) notRuledOut() (found finding.Findings) {
 	return found
 }
 
-// Close takes a last look, and returns what the servers have counted since the first, and what they are about to delete.
+// Close takes a last look, and returns what the servers have counted since the first.
 func (g *Guard) Close(ctx context.Context) (found finding.Findings) {
 	g.stopWatching()
 	g.watching.Wait()
 	g.look(ctx)
 	for _, s := range g.sites {
-		var toCome finding.Findings
-		if !g.refused {
-			toCome = s.audit(ctx)
-		}
 		s.Survey.Close()
 		for _, r := range s.rooms {
-			switch {
-			case r.harmed():
+			if r.harmed() {
 				found = append(found, finding.CodeHarmed.Reason("harmed: %s%s", s.Label, r.harm()).Counting(r.Overflowed, 0))
-			case r.Overflowed > 0:
-				found = append(found, finding.CodeRetention.Warning("%s%s %s went during the run: %s",
-					s.Label, phrase.Count(r.Overflowed, "old message"), acknowledged, r.Name).Counting(r.Overflowed, 0))
-			case r.retires() && r.Free <= 0: // Kafka applies its retention only every five minutes
-				found = append(found, finding.CodeRetention.Warning(
-					"%sold messages %s may go after the run, because %s is full", s.Label, acknowledged, r.Name))
 			}
 		}
-		found = slices.Concat(found, toCome, s.notRuledOut())
+		found = append(found, s.notRuledOut()...)
 	}
 	if g.waited >= time.Millisecond && g.Err() == nil {
 		found = append(found, finding.CodeNoRoom.Warning(

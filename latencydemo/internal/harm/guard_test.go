@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -30,7 +31,9 @@ func always(r driver.Room) told { return func() (driver.Room, error) { return r,
 
 func TestAdmit(t *testing.T) {
 	plain, freeing := always(driver.Room{Free: 1000, PerMessage: 1, PerConn: 100}), always(driver.Room{Free: 1000, PerMessage: 1, Frees: true})
-	unseen := always(driver.Room{Free: 1000, PerMessage: 1, WhenFull: driver.DropsRead, Unseen: "a right is missing"})
+	full := driver.Room{WhenFull: driver.DropsOld, Size: 1000, PerMessage: 1}
+	ofBench, unknown := full, driver.Room{WhenFull: driver.DropsOld, Free: 1e9, Unknown: "nobody tells"}
+	ofBench.OnlyBench = true
 	for _, tt := range []struct {
 		name   string
 		survey driver.Survey
@@ -50,9 +53,10 @@ func TestAdmit(t *testing.T) {
 			name: "half of the last per cent before unread messages", load: Load{Messages: 500},
 			survey: always(driver.Room{WhenFull: driver.DropsUnread, Size: 1e5, Free: 1000, PerMessage: 1, Lasting: true}),
 		},
-		{"retention", always(driver.Room{PerMessage: 1, WhenFull: driver.DropsRead}), Load{Messages: 1e6}, finding.CodeRetention},
-		{"retention with unseen readers", unseen, Load{Messages: 901}, finding.CodeNoRoom},
-		{name: "within that retention", survey: unseen, load: Load{Messages: 900}},
+		{"a full stream", always(full), Load{Messages: 1}, finding.CodeNoRoom},
+		{name: "one that is full of the bench's messages", survey: always(ofBench), load: Load{Messages: 1e6}},
+		{"one in which the other end has found others", Together(always(ofBench), always(full)), Load{Messages: 1}, finding.CodeNoRoom},
+		{"an unknown limit", always(unknown), Load{}, finding.CodeNoRoom},
 		{"no answer", told(func() (driver.Room, error) { return driver.Room{}, errors.New("timeout") }), Load{}, finding.CodeNotRuledOut},
 	} {
 		g := NewGuard(t.Context(), tt.load, Site{Survey: tt.survey})
@@ -145,36 +149,6 @@ func TestLargestMessagesNeverFillARoom(t *testing.T) {
 	})
 }
 
-// audited is a driver.Survey that has one audit.
-type audited func(context.Context) (string, error)
-
-func (f audited) Look(context.Context) (driver.Look, error) {
-	return driver.Look{Audits: []func(context.Context) (string, error){f}}, nil
-}
-
-func (audited) Close() {}
-
-func TestCloseTellsOfHarmToCome(t *testing.T) {
-	for _, tt := range []struct {
-		threat string
-		err    error
-		want   []finding.Code
-	}{
-		{},
-		{threat: "topic jobs is too large", want: []finding.Code{finding.CodeHarmed}},
-		{err: errors.New("timeout"), want: []finding.Code{finding.CodeNotRuledOut}},
-	} {
-		far := audited(func(context.Context) (string, error) { return tt.threat, tt.err })
-		var got []finding.Code
-		for _, f := range NewGuard(t.Context(), Load{}, Site{Survey: Together(always(driver.Room{}), far)}).Close(t.Context()) {
-			got = append(got, f.Code)
-		}
-		if diff := cmp.Diff(tt.want, got); diff != "" {
-			t.Errorf("%q, %v (-want +got):\n%s", tt.threat, tt.err, diff)
-		}
-	}
-}
-
 func TestLoadThatIsReadGoesOnUnhindered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &store{Room: driver.Room{Size: 100, PerMessage: 1, Frees: true}, truePerMessage: 1, kept: 20 * time.Millisecond}
@@ -210,22 +184,21 @@ func TestOnlyUndeliveredMessagesAreCharged(t *testing.T) {
 	}
 }
 
-func TestCloseTellsOfRetention(t *testing.T) {
-	for _, tt := range []struct {
-		free, dropped int64
-		want          []string
-	}{
-		{free: 1},
-		{free: 0, want: []string{"old messages acknowledged by every consumer that the server lists may go after the run, because topic jobs is full"}},
-		{free: 0, dropped: 3, want: []string{"3 old messages acknowledged by every consumer that the server lists went during the run: topic jobs"}},
-	} {
-		topic := driver.Room{Name: "topic jobs", WhenFull: driver.DropsRead, Free: tt.free, Overflowed: tt.dropped}
-		var got []string
-		for _, f := range NewGuard(t.Context(), Load{}, Site{Survey: always(topic)}).Close(t.Context()) {
-			got = append(got, f.Text)
+// The load turns the stream over many times, until somebody else writes to it.
+func TestLoadStopsBeforeALateMessageOfOthersGoes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size, theirsAt = 1000, 10_300
+		var sent atomic.Int64
+		g := NewGuard(t.Context(), Load{}, Site{Survey: told(func() (driver.Room, error) {
+			n := sent.Load()
+			return driver.Room{WhenFull: driver.DropsOld, Size: size, Free: max(0, size-n), PerMessage: 1, OnlyBench: n < theirsAt}, nil
+		})})
+		for ; sent.Load() < 2*theirsAt && (g.Take(1) || g.Await(t.Context(), 1, time.Now())); sent.Add(1) {
+			g.Settle(1)
+			time.Sleep(10 * time.Microsecond)
 		}
-		if diff := cmp.Diff(tt.want, got); diff != "" {
-			t.Errorf("%d free, %d dropped (-want +got):\n%s", tt.free, tt.dropped, diff)
+		if found := g.Close(t.Context()); sent.Load() < theirsAt || sent.Load() > theirsAt+size/2 || len(found) > 0 {
+			t.Errorf("%d sent, findings %v; want a stop soon after %d", sent.Load(), found, theirsAt)
 		}
-	}
+	})
 }

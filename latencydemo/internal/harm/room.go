@@ -41,19 +41,33 @@ func newRoom(first driver.Room) *room {
 		floor := min(first.Size/leastShareOfSize, largestFloor) // or a series of runs would fill the room by ever smaller steps
 		reserve = max(reserve, toLiveOn, floor)
 	}
-	if first.WhenFull == driver.DropsUnread { // half of what is free can be used, although a load counts at an upper bound
-		reserve = min(reserve, max(0, first.Free)*2/5)
+	if first.WhenFull == driver.DropsUnread || first.WhenFull == driver.DropsOld {
+		reserve = min(reserve, max(0, first.Free)*2/5) // half of what is free can be used, although a load counts at an upper bound
+	}
+	if first.WhenFull == driver.DropsOld { // or else the load alone could fill it, which counts as harm
+		reserve = max(reserve, int64(math.Ceil(first.PerMessage)))
 	}
 	return &room{Room: first, reserve: reserve, usable: max(0, first.Free-reserve)}
 }
 
-// retires reports whether r drops only what every listed consumer has acknowledged.
-func (r *room) retires() bool { return r.WhenFull == driver.DropsRead && r.Unseen == "" }
-
 // limitsLoad reports whether the load could fill r, and must not.
 func (r *room) limitsLoad() bool {
 	bounded := r.AtMost > 0 && r.AtMost <= r.usable && r.Free >= r.reserve
-	return !r.retires() && !bounded && (r.PerMessage > 0 || r.PerConn > 0)
+	return !r.OnlyBench && (r.Unknown != "" || !bounded && (r.PerMessage > 0 || r.PerConn > 0))
+}
+
+// refuses reports whether a load is sure not to fit into r, or cannot be shown to fit.
+func (r *room) refuses(l Load) bool {
+	return r.limitsLoad() && (r.Unknown != "" || !r.Guessed && r.need(l) > float64(r.usable))
+}
+
+// watchedEvery returns after how many messages r needs another look although it does not limit the load.
+func (r *room) watchedEvery() int64 {
+	const looksPerTurn, fewest = 4, 100 // more looks would be a load of their own
+	if !r.OnlyBench || r.Unknown != "" {
+		return unlimited
+	}
+	return max(fewest, r.messagesIn(r.Size)/looksPerTurn)
 }
 
 // need returns the least that a load takes of r.
@@ -79,6 +93,9 @@ func (r *room) messagesIn(amount int64) int64 {
 // allowance returns how many messages may be published in all, if Free includes the first counted of them. It hands out only half
 // of what is left, so that neither a wrong PerMessage nor the writes of others fill the room before the next look.
 func (r *room) allowance(counted int64) int64 {
+	if r.Unknown != "" {
+		return 0
+	}
 	most := counted + (r.messagesIn(r.Free-r.reserve)+1)/2
 	if r.MostPerMessage > r.PerMessage {
 		most = min(most, counted+int64(float64(max(0, r.Free-r.reserve))/r.MostPerMessage))
@@ -113,7 +130,9 @@ func (r *room) threat() string {
 	switch r.WhenFull {
 	case driver.EvictsKeys:
 		return "evict the keys of others"
-	case driver.DropsUnread, driver.DropsRead:
+	case driver.DropsOld:
+		return "push out messages " + phrase.Either(r.Unseen == "", "of others", "that may be those of others")
+	case driver.DropsUnread:
 		return "push out messages that somebody " + phrase.Either(r.Unseen == "", "has", "may have") + " yet to read"
 	case driver.CutsOffReaders:
 		return "cut off a subscriber of others" + phrase.Either(r.Unseen == "", "", " that is slow")
@@ -127,7 +146,8 @@ func (r *room) threat() string {
 
 // caveat ends a sentence about r with what the bench has had to assume.
 func (r *room) caveat() string {
-	return phrase.Either(r.Unseen == "", "", "; the bench cannot see how much is unread, because "+r.Unseen)
+	unseen := phrase.Either(r.WhenFull == driver.DropsOld, "whose they are", "how much is unread")
+	return phrase.Either(r.Unseen == "", "", "; the bench cannot see "+unseen+", because "+r.Unseen)
 }
 
 // harm says what has happened in a room that has overflowed. The counters do not tell whose writes were the cause.
@@ -139,7 +159,9 @@ func (r *room) harm() string {
 		return fmt.Sprintf("the server cut off %s of others during the run: %s", phrase.Count(r.Overflowed, "subscriber"), r.Name)
 	case driver.EvictsClients:
 		return fmt.Sprintf("the server disconnected %s during the run, and does not tell whose: %s was full", phrase.Count(r.Overflowed, "client"), r.Name)
-	case driver.DropsUnread, driver.DropsRead:
+	case driver.DropsOld:
+		return fmt.Sprintf("%s has become full during the run, so the server deletes messages of others there%s", r.Name, r.caveat())
+	case driver.DropsUnread:
 		if r.Unseen != "" {
 			return fmt.Sprintf("the server dropped %s during the run, which others may have needed: %s%s",
 				phrase.Count(r.Overflowed, "message"), r.Name, r.caveat())
@@ -149,12 +171,22 @@ func (r *room) harm() string {
 	return fmt.Sprintf("the writes of others may have failed during the run, because %s was full", r.Name)
 }
 
-func (r *room) harmed() bool { return r.Overflowed > 0 && !r.retires() }
+func (r *room) harmed() bool { return r.Overflowed > 0 }
 
 // hint names the ways in which a load can fit.
 func (r *room) hint(smaller string) string {
-	if r.Hint == "" {
+	switch {
+	case r.Hint == "":
 		return smaller
+	case r.Unknown != "":
+		return r.Hint
+	case r.WhenFull == driver.DropsOld:
+		return r.Hint + "; or " + smaller
 	}
 	return smaller + "; or " + r.Hint
+}
+
+// whyUnknown says that no load can be shown to fit into r.
+func (r *room) whyUnknown() string {
+	return fmt.Sprintf("the bench cannot tell how much room %s has, because %s%s", r.Name, r.Unknown, r.caveat())
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"felix/internal/record/finding"
 	"felix/latencydemo/driver"
 )
 
@@ -24,9 +23,8 @@ type site struct {
 	rooms   []*room // in the order in which they were first told
 	byKey   map[roomKey]*room
 	doubts  []string
-	audits  []func(context.Context) (string, error) // of the latest look
-	err     error                                   // of the latest look
-	history []moment                                // of the recent looks that have succeeded, the latest last
+	err     error    // of the latest look
+	history []moment // of the recent looks that have succeeded, the latest last
 }
 
 type roomKey struct {
@@ -51,10 +49,8 @@ func (s *site) look(ctx context.Context, settled, delivered int64, lacking func(
 	}
 	var seen driver.Look
 	if seen, s.err = s.Survey.Look(ctx); s.err != nil {
-		s.audits = nil
 		return
 	}
-	s.audits = seen.Audits
 	var oldest time.Duration
 	for _, told := range seen.Rooms {
 		oldest = max(oldest, told.Age)
@@ -81,20 +77,6 @@ func (s *site) look(ctx context.Context, settled, delivered int64, lacking func(
 	}
 }
 
-// audit returns the harm that is yet to come.
-func (s *site) audit(ctx context.Context) (found finding.Findings) {
-	for _, audit := range s.audits {
-		switch threat, err := audit(ctx); {
-		case err != nil:
-			found = append(found, finding.CodeNotRuledOut.Warning(
-				"%sthe bench cannot rule out that the server deletes unread messages after the run, because it could not count them: %v", s.Label, err))
-		case threat != "":
-			found = append(found, finding.CodeHarmed.Reason("harmed: %s%s", s.Label, threat))
-		}
-	}
-	return found
-}
-
 // counted returns the messages that a figure of the latest look is sure to include, if it has the given age.
 func (s *site) counted(age time.Duration) moment {
 	for _, m := range slices.Backward(s.history) {
@@ -116,7 +98,7 @@ func (b bothEnds) Look(ctx context.Context) (driver.Look, error) {
 		return near, err
 	}
 	far, err := b.far.Look(ctx)
-	all := driver.Look{Rooms: slices.Clone(near.Rooms), Doubts: slices.Concat(near.Doubts, far.Doubts), Audits: slices.Concat(near.Audits, far.Audits)}
+	all := driver.Look{Rooms: slices.Clone(near.Rooms), Doubts: slices.Concat(near.Doubts, far.Doubts)}
 	for _, r := range far.Rooms {
 		i := slices.IndexFunc(near.Rooms, func(n driver.Room) bool { return n.Name == r.Name && n.WhenFull == r.WhenFull })
 		if i < 0 {
@@ -126,7 +108,8 @@ func (b bothEnds) Look(ctx context.Context) (driver.Look, error) {
 		shared := &all.Rooms[i]
 		shared.Free, shared.Overflowed = min(shared.Free, r.Free), max(shared.Overflowed, r.Overflowed)
 		shared.Unseen, shared.FreedByDelivery = cmp.Or(shared.Unseen, r.Unseen), shared.FreedByDelivery && r.FreedByDelivery
-		if ofOneStream := r.WhenFull == driver.DropsUnread || r.WhenFull == driver.DropsRead; ofOneStream { // as a mirror, which both ends know
+		shared.Unknown, shared.OnlyBench = cmp.Or(shared.Unknown, r.Unknown), shared.OnlyBench && r.OnlyBench
+		if ofOneStream := r.WhenFull == driver.DropsUnread || r.WhenFull == driver.DropsOld; ofOneStream { // as a mirror, which both ends know
 			shared.PerMessage, shared.MostPerMessage = max(shared.PerMessage, r.PerMessage), max(shared.MostPerMessage, r.MostPerMessage)
 		} else {
 			shared.MostPerMessage = max(shared.MostPerMessage, shared.PerMessage) + max(r.MostPerMessage, r.PerMessage)

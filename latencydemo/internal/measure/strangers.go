@@ -36,9 +36,12 @@ func (s *Sorter) FromOthers(payload []byte) bool {
 	return true
 }
 
+// CrowdMark begins every message of a crowd.
+const CrowdMark = "latencydemo-crowd "
+
 // OfBench reports whether a payload is a marker or a message of any run, such as one that runs beside this one.
 func OfBench(payload []byte) bool {
-	if _, hasText := stamped.SoleText(payload); hasText || bytes.HasPrefix(payload, []byte(markerPrefix)) {
+	if _, hasText := stamped.SoleText(payload); hasText || bytes.HasPrefix(payload, []byte(markerPrefix)) || bytes.HasPrefix(payload, []byte(CrowdMark)) {
 		return true
 	}
 	// One byte makes a stamp valid, so its times must fit too: both count from the start of a machine, and lie close together.

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
 )
 
 func isCompacted(topic kadm.ResourceConfig) bool {
@@ -38,7 +39,7 @@ func (c *cluster) checkFarKeys(ctx context.Context, t *driver.Trial, s *driver.S
 		var example string
 		at, found, err := log.search(ctx, log.start, budget, func(record *kgo.Record) bool {
 			n, err := strconv.ParseUint(string(record.Key), 10, 64)
-			if err != nil || record.Value == nil || fromBench(s, record.Value) {
+			if err != nil || record.Value == nil || clients.FromBench(s, record.Value) {
 				return false
 			}
 			example = string(record.Key)

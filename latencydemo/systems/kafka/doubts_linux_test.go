@@ -7,7 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"felix/internal/record/finding"
 	"felix/latencydemo/driver/drivertest"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/systems/internal/systemtest"
@@ -33,9 +32,7 @@ func (u *usersServer) grantAllBut(t *testing.T, topic string, missing ...string)
 		"cluster": allow(kadm.OpDescribe).Clusters(), "groups": allow(kadm.OpDescribe).Groups("*"),
 	}
 	for _, right := range missing {
-		if delete(rules, right); right == "billing" {
-			rules[right] = kadm.NewACLs().ResourcePatternType(kadm.ACLPatternLiteral).Deny("User:alice").Operations(kadm.OpDescribe).Groups(right)
-		}
+		delete(rules, right)
 	}
 	for _, rule := range rules {
 		_, err := u.admin.CreateACLs(t.Context(), rule)
@@ -60,36 +57,33 @@ func (u *usersServer) laggingTopic(t *testing.T, unread int, missing ...string) 
 
 func (u *usersServer) testNamesItsDoubts(t *testing.T) {
 	drivertest.NamesItsDoubts(t, "kafka", drivertest.Rights{
-		Each: []string{"read", "configs", "cluster", "groups", "billing"}, TooMany: 600,
+		Each: []string{"read", "configs", "cluster", "groups"}, TooMany: 600,
 		Without: func(t *testing.T, right string) drivertest.Endangered { return u.laggingTopic(t, 100, right) },
 	})
 }
 
-// The messages of a group that the user could not describe went as ones "that everybody had read".
-func (u *usersServer) testUnseenGroup(t *testing.T) {
+func (u *usersServer) testLoadNeedsNoGroups(t *testing.T) {
 	for name, tt := range map[string]struct {
 		missing []string
-		unread  int
+		written int
 		total   int64
 		want    systemtest.Outcome
 	}{
-		"denied":                {[]string{"groups"}, 100, 600, systemtest.Refused},
-		"not listed":            {[]string{"groups", "cluster"}, 100, 600, systemtest.Refused},
-		"alone not listed":      {[]string{"billing", "cluster"}, 100, 600, systemtest.Refused},
-		"the load fits":         {[]string{"groups"}, 100, 50, systemtest.Doubted},
-		"only earlier runs' go": {[]string{"groups"}, 0, 600, systemtest.Doubted},
+		"too many":              {[]string{"groups"}, 100, 600, systemtest.Refused},
+		"the load fits":         {[]string{"groups"}, 100, 50, systemtest.Complete},
+		"counted":               {[]string{"groups", "cluster"}, 100, 50, systemtest.Doubted},
+		"an unknown limit":      {[]string{"configs"}, 100, 50, systemtest.Refused},
+		"only earlier runs' go": {[]string{"groups"}, 0, 600, systemtest.Complete},
 	} {
 		t.Run(name, func(t *testing.T) {
-			topic, c := u.laggingTopic(t, tt.unread, tt.missing...), caseWith(t, "")
+			topic, c := u.laggingTopic(t, tt.written, tt.missing...), caseWith(t, "")
 			c.Payload = 10_000
 			for range 2 {
 				r, err := u.try(t, topic.Addr, c, func(spec *runplan.Spec) {
 					systemtest.WithStream(topic.Stream)(spec)
 					spec.Login.Token, spec.Sizes.Total = topic.Token, tt.total
 				})
-				if systemtest.WantOutcome(t, r, err, tt.want); r != nil && r.Has(finding.CodeRetention) {
-					t.Errorf("warnings %q: want none that old messages were acknowledged", r.Warnings)
-				}
+				systemtest.WantOutcome(t, r, err, tt.want)
 			}
 			if !topic.Intact(t) {
 				t.Error("the topic is beyond its limit")

@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,9 +17,7 @@ import (
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/driver/drivertest"
-	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/runplan"
-	"felix/latencydemo/internal/trial/trialtest"
 	"felix/latencydemo/systems/internal/systemtest"
 )
 
@@ -46,15 +45,12 @@ func TestInhabited(t *testing.T) {
 	t.Run("contract", u.testHarmsNothing)
 	t.Run("remove", u.testRemove)
 	t.Run("rooms of topics", u.testRoomsOfTopics)
-	t.Run("uneven messages", u.testUnevenMessages)
-	t.Run("audit", u.testAudit)
 	t.Run("few rights", u.testFewRights)
-	t.Run("unread messages", u.testUnreadMessages)
+	t.Run("read messages", u.testReadMessages)
 	t.Run("used topics", func(t *testing.T) { u.testUsedTopics(t, append(drawTopics(t, 0, 30), hiddenBursts(t))) })
 	t.Run("newcomers", func(t *testing.T) { u.testUsedTopics(t, drawNewcomers(t, 4)) })
-	t.Run("groups on the list", u.testGroupsOnTheList)
 	t.Run("doubts", u.testNamesItsDoubts)
-	t.Run("unseen group", u.testUnseenGroup)
+	t.Run("no groups", u.testLoadNeedsNoGroups)
 }
 
 func (u *usersServer) testHarmsNothing(t *testing.T) {
@@ -123,10 +119,7 @@ func (u *usersServer) testFewRights(t *testing.T) {
 	}
 	allow(kadm.NewACLs().Topics("alice-").Groups("alice-").ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kadm.OpAll))
 	trial, s := prepare("alice-1")
-	want := []string{
-		"the load fills a disk of the server, because the user may not describe the cluster",
-		"the load pushes unread messages out of topic alice-1, because the user may not describe all groups",
-	}
+	want := []string{"the load fills a disk of the server, because the user may not describe the cluster"}
 	if diff := cmp.Diff(want, surveyOf(t, trial, s)().Doubts); diff != "" {
 		t.Errorf("doubts (-want +got)\n%s", diff)
 	}
@@ -137,12 +130,11 @@ func (u *usersServer) testFewRights(t *testing.T) {
 	u.mustRemove(t, trial, s, "")
 }
 
-// A load on a topic with retention.bytes pushed out the messages that a group had yet to read, and was valid.
-func (u *usersServer) testUnreadMessages(t *testing.T) {
+func (u *usersServer) testReadMessages(t *testing.T) {
 	const waiting = 100
 	u.addTopic(t, "jobs", 1, keepsFourMB)
 	u.write(t, "jobs", theirs, waiting, 10_000)
-	u.commit(t, "night-shift", "jobs", 0)
+	u.commit(t, "night-shift", "jobs", waiting)
 	run := func(load workload.Load, total int64, duration time.Duration) (*runrecord.Record, error) {
 		c := caseWith(t, "")
 		c.Payload, c.Load = 10_000, load
@@ -152,9 +144,13 @@ func (u *usersServer) testUnreadMessages(t *testing.T) {
 		})
 	}
 	_, err := run(workload.LoadClosed, 1000, 0)
-	mustBeRefused(t, err, "push out messages that somebody has yet to read")
+	const twin = "replicas=1 --system-set min.insync.replicas=1 --system-set topic_config=retention.bytes=4000000,retention.ms=604800000,segment.bytes=1048576"
+	systemtest.WantUsageError(t, err, "push out messages of others", "leave out --stream, and measure its twin with --system-set "+twin)
+	c := caseWith(t, strings.ReplaceAll(twin, "--system-set ", ""))
+	r, err := u.try(t, u.open, c, func(*runplan.Spec) {})
+	systemtest.WantOutcome(t, r, err, systemtest.Complete)
 
-	r, err := run(workload.LoadSaturate, 0, time.Minute)
+	r, err = run(workload.LoadSaturate, 0, time.Minute)
 	if finding.CodeOf(err) != finding.CodeNoRoom && (r == nil || !r.Has(finding.CodeNoRoom)) {
 		t.Errorf("a load of unknown size was not stopped: %v", err)
 	}
@@ -163,20 +159,20 @@ func (u *usersServer) testUnreadMessages(t *testing.T) {
 	if end := ends["jobs"][0].Offset; end <= waiting || end >= 400 {
 		t.Fatalf("%d messages were stored, want some of the run, and fewer than the 400 that fit", end)
 	}
+}
 
-	u.commit(t, "night-shift", "jobs", waiting)
-	trial := trialOf(t, caseWith(t, ""))
-	s := u.prepare(t, trial, "jobs")
-	s.IsOwnPayload = func(payload []byte) bool { return measure.IsOurs(payload, 0) }
-	for _, room := range surveyOf(t, trial, s)().Rooms {
-		if room.WhenFull == driver.DropsUnread && room.Free != room.Size {
-			t.Errorf("%+v: want all free, since nobody waits for the messages of an earlier run", room)
-		}
-	}
-	r, err = run(workload.LoadClosed, 150, 0)
-	must(t, err)
-	trialtest.MustBeComplete(t, r)
-	if !r.AllFindings().First(finding.CodeRetention).Found() {
-		t.Errorf("the run has not said that old messages go: %v", r.AllFindings())
-	}
+// A group of another topic that rebalanced during the run made it "harmed".
+func (u *usersServer) testRebalancingGroup(t *testing.T) {
+	u.addTopic(t, "elsewhere", 1, "")
+	u.addTopic(t, "ledger", 1, keepsFourMB)
+	u.write(t, "ledger", theirs, 100, 10_000)
+	u.commit(t, "auditors", "ledger", 100)
+	u.arrive(t, awaitsMembers, "restless", "elsewhere")
+	c := caseWith(t, "")
+	c.Payload = 10_000
+	r, err := u.try(t, u.open, c, func(spec *runplan.Spec) {
+		systemtest.WithStream("ledger")(spec)
+		spec.Sizes.Total, spec.Sizes.Warmup = 200, 0
+	})
+	systemtest.WantOutcome(t, r, err, systemtest.Complete)
 }

@@ -6,15 +6,11 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"felix/latencydemo/driver"
-	"felix/latencydemo/internal/measure/stamped"
 )
 
 // partitionLog is a partition as it was at one moment. It reads at any offset without a consumer, and so leaves no trace.
@@ -119,15 +115,6 @@ func (l partitionLog) walk(ctx context.Context, from, budget int64, visit func(e
 	return from, nil
 }
 
-// count adds up the bytes from the record batch with an offset on. all is false if it has not reached the end.
-func (l partitionLog) count(ctx context.Context, from, budget int64) (bytes int64, all bool, _ error) {
-	at, err := l.walk(ctx, from, budget, func(e excerpt) bool {
-		bytes += e.bytes
-		return true
-	})
-	return bytes, at >= l.end, err
-}
-
 // search returns the offset of the first record from an offset on that matches. Otherwise it returns how far it has come.
 func (l partitionLog) search(ctx context.Context, from, budget int64, matches func(*kgo.Record) bool) (at int64, found bool, err error) {
 	var match *kgo.Record
@@ -141,23 +128,4 @@ func (l partitionLog) search(ctx context.Context, from, budget int64, matches fu
 		return match.Offset, true, nil
 	}
 	return at, false, err
-}
-
-func isOfOthers(s *driver.Server) func(*kgo.Record) bool {
-	return func(r *kgo.Record) bool { return !fromBench(s, r.Value) }
-}
-
-// fromBench reports whether a payload is of this run, or has the stamp of another one, such as an earlier trial. That is enough to
-// say that nobody waits for it, but not to delete a topic.
-func fromBench(s *driver.Server, payload []byte) bool {
-	if s.IsOwnPayload != nil && s.IsOwnPayload(payload) {
-		return true
-	}
-	if _, isText := stamped.SoleText(payload); isText {
-		return true
-	}
-	const longestUptime, latestSend, mostMessages = 10 * 365 * 24 * time.Hour, 10 * time.Minute, 1 << 36
-	stamp, err := stamped.ParseStamp(payload)
-	sent, late := time.Duration(stamp.Sent), time.Duration(stamp.Sent-stamp.Intended)
-	return err == nil && stamp.Seq < mostMessages && time.Second < sent && sent < longestUptime && late.Abs() < latestSend
 }

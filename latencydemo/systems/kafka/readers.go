@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/small/optional"
 	"felix/latencydemo/driver"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -21,17 +22,12 @@ import (
 type readers struct {
 	byTopic map[string]map[string]*reader // by topic and group
 	hidden  string                        // why there may be more groups, or ""
-	listed  map[string]bool               // all groups, also those that read nothing
-	offList map[string]string             // by group: why it may read any topic
-
-	filtered bool // the list has only the groups that the user may describe, and a rule may deny single ones
 }
 
 // reader is what a group does with one topic.
 type reader struct {
 	committed map[int32]int64 // by partition
 	active    bool            // a member has subscribed
-	shares    bool            // it is a share group, whose offsets also pass a message that has used up its deliveries
 }
 
 // groupsOf returns the names of the groups that read a topic, in order.
@@ -62,55 +58,29 @@ func (r *readers) noteError(err error) {
 	}
 }
 
-// keepMissing takes what r lacks from an earlier answer. A group does not end when its coordinator is silent.
-func (r *readers) keepMissing(earlier *readers) {
-	maps.Copy(r.offList, earlier.offList)
-	for topic, groups := range earlier.byTopic {
-		for group, was := range groups {
-			if is := r.note(topic, group); len(is.committed) == 0 {
-				is.committed, is.shares = was.committed, is.shares || was.shares
-			}
-		}
-	}
-}
-
-// add takes an answer about further groups.
-func (r *readers) add(further *readers) {
-	if r.hidden = cmp.Or(r.hidden, further.hidden); further.hidden == "" { // or they are asked for again
-		maps.Copy(r.listed, further.listed)
-	}
-	maps.Copy(r.offList, further.offList)
-	for topic, groups := range further.byTopic {
-		for group, reader := range groups {
-			*r.note(topic, group) = *reader
-		}
-	}
-}
-
 // isGroupOfBench reports whether a name comes from groupName, in this run or another.
 func isGroupOfBench(group string) bool { return strings.Contains(group, "-"+ownPrefix) }
 
 // findReaders asks for the offsets and the members of all groups but those to ignore. No request finds the groups of one topic.
 func (c *cluster) findReaders(ctx context.Context, ignore func(group string) bool) *readers {
-	r := &readers{byTopic: map[string]map[string]*reader{}, listed: map[string]bool{}, offList: map[string]string{}}
+	r := &readers{byTopic: map[string]map[string]*reader{}}
 	if mayList, told := c.mayDescribeCluster(ctx).Get(); !told || !mayList {
-		r.filtered = told
 		r.noteError(c.checkGroupsVisible(ctx))
 	}
 	listed, err := c.admin.ListGroups(ctx)
 	r.noteError(err)
+	const classic, consumer, share, streams = "classic", "consumer", "share", "streams"
 	var committing []string
-	toDescribe := map[groupType][]string{}
+	toDescribe := map[string][]string{}
 	for name, group := range listed {
-		if r.listed[name] = true; ignore(name) {
+		if ignore(name) {
 			continue
 		}
-		kind := typeOf(group)
-		if kind != shareGroup {
+		kind := cmp.Or(strings.ToLower(group.GroupType), classic) // which is all that a server has that tells no type
+		if kind != share {
 			committing = append(committing, name)
 		}
-		// These two types remember their topics when the last member has left.
-		if r.checkListed(group) && (group.State != stateEmpty || kind == shareGroup || kind == streamsGroup) {
+		if group.State != "Empty" || kind == share || kind == streams { // these two remember their topics
 			toDescribe[kind] = append(toDescribe[kind], name)
 		}
 	}
@@ -118,28 +88,34 @@ func (c *cluster) findReaders(ctx context.Context, ignore func(group string) boo
 		r.noteError(group.Err)
 		group.Fetched.Each(func(o kadm.OffsetResponse) { r.noteCommit(o.Topic, name, o.Partition, o.At, o.Err) })
 	}
-	for name, group := range describeEach(ctx, r, c.admin.DescribeShareGroupOffsets, toDescribe[shareGroup]) {
+	for name, group := range describeEach(ctx, r, c.admin.DescribeShareGroupOffsets, toDescribe[share]) {
 		r.noteError(group.Err)
 		group.Offsets.Each(func(o kadm.ShareOffset) { r.noteCommit(o.Topic, name, o.Partition, o.StartOffset, o.Err) })
 	}
-	for name, group := range describeEach(ctx, r, c.admin.DescribeGroups, toDescribe[classicGroup]) {
-		r.noteMembers(listed[name], classicMembers(group), group.Err)
+	for name, g := range describeEach(ctx, r, c.admin.DescribeGroups, toDescribe[classic]) {
+		r.noteMembers(name, len(g.Members), g.JoinTopics(), g.Err)
 	}
-	for name, group := range describeEach(ctx, r, c.admin.DescribeConsumerGroups, toDescribe[consumerGroup]) {
-		r.noteMembers(listed[name], consumerMembers(group), group.Err)
+	for name, g := range describeEach(ctx, r, c.admin.DescribeConsumerGroups, toDescribe[consumer]) {
+		r.noteMembers(name, len(g.Members), append(g.SubscribedTopics(), g.TargetPartitions().Topics()...), g.Err)
 	}
-	for name, group := range describeEach(ctx, r, c.admin.DescribeShareGroups, toDescribe[shareGroup]) {
-		r.noteMembers(listed[name], shareMembers(group), group.Err)
+	for name, g := range describeEach(ctx, r, c.admin.DescribeShareGroups, toDescribe[share]) {
+		r.noteMembers(name, len(g.Members), g.SubscribedTopics(), g.Err)
 	}
-	for name, group := range c.describeStreamsGroups(ctx, r, listed, toDescribe[streamsGroup]) {
-		r.noteMembers(listed[name], streamsMembers(group), kerr.ErrorForCode(group.ErrorCode))
-	}
-	for _, groups := range r.byTopic {
-		for name, reader := range groups {
-			reader.shares = typeOf(listed[name]) == shareGroup
+	for name, g := range c.describeStreamsGroups(ctx, r, listed, toDescribe[streams]) {
+		r.noteError(kerr.ErrorForCode(g.ErrorCode))
+		for _, part := range optional.OrZero(g.Topology).Subtopologies {
+			r.noteMembers(name, len(g.Members), part.SourceTopics, nil)
 		}
 	}
 	return r
+}
+
+// noteMembers takes the description of a group, or the error that has come in its place.
+func (r *readers) noteMembers(group string, members int, topics []string, err error) {
+	r.noteError(err)
+	for _, topic := range topics {
+		r.note(topic, group).active = members > 0
+	}
 }
 
 // describeStreamsGroups asks the coordinators, which the library does not find for this request.

@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -99,7 +98,7 @@ func (r removal) sight(ctx context.Context, topic driver.Object) (seen driver.Si
 		seen.UsedBy = "the group " + groups[0]
 		return seen, nil
 	}
-	if seen.Unasked = cmp.Or(r.readers().hidden, r.readers().whyOffList()); !topic.Named || seen.Unasked != "" {
+	if seen.Unasked = r.readers().hidden; !topic.Named || seen.Unasked != "" {
 		return seen, nil
 	}
 	switch foreign, err := r.holdsForeign(ctx, topic.Name); {

@@ -27,13 +27,8 @@ type survey struct {
 	topics map[string]*surveyedTopic
 	doubts []string // that hold for the whole run
 
-	disks   disks
-	limited []string // the named topics with retention.bytes
-	logs    map[partitionID]*retainedLog
-
-	readers      *readers
-	readersUntil time.Time
-	neverSeen    string // why no answer so far has had all groups, or ""
+	disks    disks
+	retained []*retainedTopic
 }
 
 // surveyedTopic is one of the trial's topics. A limit that is not set, or not told, is unlimited.
@@ -59,7 +54,7 @@ func (system) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (dr
 	if err != nil {
 		return nil, err
 	}
-	v := &survey{cluster: c, trial: t, server: s, topics: map[string]*surveyedTopic{}, logs: map[partitionID]*retainedLog{}}
+	v := &survey{cluster: c, trial: t, server: s, topics: map[string]*surveyedTopic{}}
 	if id := t.Set[setClientID]; id != usualClientID {
 		v.doubts = append(v.doubts, "the load uses up the quota of other clients named "+id+", because Kafka does not list its clients")
 	}
@@ -90,18 +85,21 @@ func (v *survey) readTopics(ctx context.Context) error {
 	for _, config := range configs {
 		configOf[config.Name] = config
 	}
+	var limited []string
 	for i, name := range v.server.Streams {
 		config := configOf[name]
 		v.topics[name] = newSurveyedTopic(v.trial, i, metadata.Topics[name], config)
 		isOnlyCompacted := isCompacted(config) && !strings.Contains(property(config, "cleanup.policy"), "delete")
-		switch {
-		case !v.server.StreamsNamed:
-		case len(config.Configs) == 0:
-			v.doubts = append(v.doubts, "the load pushes out or replaces messages of others in a named topic, because "+untold)
-		case property(config, "retention.bytes") == "":
-			v.doubts = append(v.doubts, "the load pushes out messages of others in a named topic, because the server does not tell its retention.bytes")
-		case v.topics[name].maxBytes != unlimited && !isOnlyCompacted:
-			v.limited = append(v.limited, name)
+		retained := &retainedTopic{surveyedTopic: v.topics[name], hint: clients.WayOut(v.trial, twinOf(metadata.Topics[name], config)...)}
+		if v.server.StreamsNamed && property(config, "retention.bytes") == "" {
+			retained.untold = untold
+			v.doubts = append(v.doubts, "the load pushes out or replaces what others write to a named topic during the run, because "+untold)
+		}
+		if v.server.StreamsNamed && (retained.untold != "" || retained.maxBytes != unlimited && !isOnlyCompacted) {
+			if err := v.findOwners(ctx, retained); err != nil {
+				return err
+			}
+			v.retained, limited = append(v.retained, retained), append(limited, name)
 		}
 		if ageMs := v.topics[name].maxAgeMs; v.server.StreamsNamed && ageMs < math.MaxInt32 && !isOnlyCompacted {
 			v.doubts = append(v.doubts, clients.ExpiryDoubt("topic "+name, "retention.ms", time.Duration(ageMs)*time.Millisecond)...)
@@ -111,7 +109,7 @@ func (v *survey) readTopics(ctx context.Context) error {
 		}
 	}
 	v.doubts = phrase.Distinct(v.doubts)
-	v.disks = newDisks(metadata, v.topics, v.limited)
+	v.disks = newDisks(metadata, v.topics, limited)
 	v.disks.faultPlanned = workload.Has(&v.trial.Case, workload.PlannedOutage)
 	return nil
 }
@@ -156,17 +154,15 @@ func mostStoredBytes(c *driver.Case) int {
 }
 
 func (v *survey) Look(ctx context.Context) (look driver.Look, err error) {
-	if look.Doubts = slices.Clone(v.doubts); len(v.limited) == 0 {
-		_, err = v.disks.look(ctx, v.cluster, &look)
-		return look, err
+	look.Doubts = slices.Clone(v.doubts)
+	sizes, err := v.disks.look(ctx, v.cluster, &look)
+	if err != nil && len(v.retained) > 0 { // their limits must hold all the same
+		look.Doubt("the load fills a disk of the server", "no broker has described its log directories")
+		err = nil
 	}
-	if err = v.lookAtRetention(ctx, &look); err == nil || len(v.logs) > 0 {
-		return look, err
+	for _, topic := range v.retained {
+		room, failure := topic.room(ctx, v, sizes, &look)
+		look.Rooms, err = append(look.Rooms, room), cmp.Or(err, failure)
 	}
-	for _, topic := range v.limited { // after an error, the first look would leave the load without any limit
-		room := v.topics[topic].room(driver.DropsUnread)
-		room.Unseen = "the server has not answered: " + err.Error()
-		look.Rooms = append(look.Rooms, room)
-	}
-	return look, nil
+	return look, err
 }

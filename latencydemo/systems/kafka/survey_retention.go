@@ -3,224 +3,167 @@ package kafka
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
-	"time"
+	"strconv"
+	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
 )
 
-// The limits of one look at the messages of all logs together.
-const (
-	fetchesAtOnce = 16
-	bytesToRead   = 256 << 20
-	timeToRead    = 5 * time.Second
-)
+const fetchesAtOnce = 16
 
-// position is how far the slowest reader has read a partition.
-type position struct {
-	offset int64
-	group  string
-	active bool
-	unseen string // why a reader may be anywhere, or ""
-	hidden bool   // that is because the server has not told of all groups
+// retainedTopic follows a named topic whose retention.bytes is set, or is not told. Kafka deletes a segment once that many bytes
+// follow it. It does not tell where segments end, so a message is safe only while the whole partition is smaller.
+type retainedTopic struct {
+	*surveyedTopic
+	hint   string
+	untold string // why the limit is unknown, or ""
+
+	others bool   // it holds a message of others, which then holds for the whole run
+	unseen string // why the bench only assumes that, or ""
+	logs   map[int32]*retainedLog
+	filled clients.Filled
 }
 
-var noReader = position{offset: unlimited}
+// retainedLog says up to which offsets a partition has been read.
+type retainedLog struct {
+	searched, counted int64
+	bytes             int64 // before counted, with all that the server has deleted since
+}
 
-// slowestAt puts a group at the start unless it has committed an offset that the log has. The log must be newer than the readers.
-func (v *survey) slowestAt(log partitionLog) position {
-	if why := v.readers.whyUnproved(log.topic); why != "" {
-		return position{unseen: why}
+// twinOf returns the settings that give a topic of the bench the limits and the replicas of another.
+func twinOf(topic kadm.TopicDetail, config kadm.ResourceConfig) []string {
+	settings, properties := []string{setReplicas + "=" + strconv.Itoa(topic.Partitions.NumReplicas())}, map[string]string{}
+	if n := property(config, setMinInSync); n != "" {
+		settings = append(settings, setMinInSync+"="+n)
 	}
-	if v.neverSeen != "" {
-		return position{unseen: v.neverSeen, hidden: true}
-	}
-	slowest := noReader
-	for _, group := range v.readers.groupsOf(log.topic) {
-		reader := v.readers.byTopic[log.topic][group]
-		offset := reader.committed[log.partition]
-		if offset > log.end {
-			offset = 0
-		}
-		if offset < slowest.offset {
-			slowest = position{offset: offset, group: group, active: reader.active}
+	for _, name := range []string{"retention.bytes", "retention.ms", segmentBytes} {
+		if value := property(config, name); value != "" {
+			properties[name] = value
 		}
 	}
-	return slowest
+	if properties["retention.bytes"] == "" {
+		return nil
+	}
+	return append(settings, setTopicConfig+"="+strings.Join(phrase.Assignments(properties), ","))
 }
 
-// manyGroups is the number of groups beyond which it is a load on the cluster to ask for all their offsets.
-const manyGroups = 100
-
-// renewReaders asks again. Among many groups it does so seldom, because old offsets only understate the room, and asks in between only
-// for the groups that are new.
-func (v *survey) renewReaders(ctx context.Context) {
-	const pauseFactor = 10
-	began := time.Now()
-	if began.Before(v.readersUntil) {
-		v.readers.add(v.findReaders(ctx, func(group string) bool { return isGroupOfBench(group) || v.readers.listed[group] }))
-		return
-	}
-	found := v.findReaders(ctx, isGroupOfBench)
-	if v.readers == nil || v.neverSeen != "" { // a coordinator that falls silent later hides nobody who was seen
-		v.neverSeen = found.whyIncomplete()
-	}
-	if v.readers != nil && found.hidden != "" {
-		found.keepMissing(v.readers)
-	}
-	if v.readers = found; len(found.listed) > manyGroups {
-		v.readersUntil = began.Add(pauseFactor * time.Since(began))
-	}
-}
-
-// whyUnproved names a group that may read a topic and has no proved position there, or returns "".
-func (r *readers) whyUnproved(topic string) string {
-	for _, group := range r.groupsOf(topic) {
-		switch reader := r.byTopic[topic][group]; {
-		case reader.shares:
-			return "the share group " + group + " does not tell which messages it has given up on"
-		case len(reader.committed) == 0:
-			return "the group " + group + " has not committed how far it has read"
-		}
-	}
-	return r.whyOffList()
-}
-
-// whyIncomplete returns why there may be further groups, or "".
-func (r *readers) whyIncomplete() string {
-	if r.hidden == "" && r.filtered {
-		return "Kafka lists all groups only to a user who may describe the cluster"
-	}
-	return r.hidden
-}
-
-// lookAtRetention adds the rooms of the disks and of the limited topics.
-func (v *survey) lookAtRetention(ctx context.Context, look *driver.Look) error {
-	v.renewReaders(ctx)
-	before, err := v.logsOf(ctx, v.limited...)
+// findOwners reads what the topic held before the run, up to the first message of others.
+func (v *survey) findOwners(ctx context.Context, t *retainedTopic) error {
+	logs, err := v.logsOf(ctx, t.Topic)
 	if err != nil {
 		return err
 	}
-	sizes, err := v.disks.look(ctx, v.cluster, look)
-	if err != nil {
-		return err
+	const yes = 1
+	t.logs = map[int32]*retainedLog{}
+	for _, log := range logs {
+		t.logs[log.partition] = &retainedLog{}
 	}
-	logs, err := v.logsOf(ctx, v.limited...)
-	if err != nil {
-		return err
+	told := v.server.BeforeClients("others in "+t.Topic, func() driver.Told[int64] {
+		ctx, cancel := context.WithTimeout(ctx, clients.TimeToRead)
+		defer cancel()
+		switch err = t.search(ctx, v.server, logs); {
+		case t.others:
+			return driver.Known[int64](yes)
+		case isDenied(err):
+			err = nil
+			return driver.Unknown[int64]("the user may not read the topic")
+		case err != nil && ctx.Err() != nil:
+			err = nil
+			return driver.Unknown[int64](clients.TooLongToRead)
+		}
+		return driver.Known[int64](0)
+	})
+	held, known := told.Get()
+	t.others, t.unseen = held == yes || !known, told.WhyUnknown()
+	for _, log := range logs {
+		t.logs[log.partition].searched = log.end
 	}
-	earlier, byTopic := map[partitionID]partitionLog{}, map[string][]*retainedLog{}
-	for _, log := range before {
-		earlier[log.partitionID] = log
+	return err
+}
+
+// search sets t.others if it finds such a message among those that it has not seen yet.
+func (t *retainedTopic) search(ctx context.Context, s *driver.Server, logs []partitionLog) error {
+	errFound := errors.New("a message of others")
+	err := clients.ForEach(ctx, len(logs), fetchesAtOnce, func(ctx context.Context, i int) (err error) {
+		l, found := t.logs[logs[i].partition], false
+		l.searched, found, err = logs[i].search(ctx, max(l.searched, logs[i].start), unlimited, func(r *kgo.Record) bool { return !clients.FromBench(s, r.Value) })
+		if found {
+			return errFound
+		}
+		return err
+	})
+	if t.others = errors.Is(err, errFound); t.others {
+		return nil
+	}
+	return err
+}
+
+// room describes the topic by its fullest partition.
+func (t *retainedTopic) room(ctx context.Context, v *survey, sizes replicaSizes, look *driver.Look) (driver.Room, error) {
+	room := driver.Room{
+		Name: fmt.Sprintf("topic %s (retention.bytes)", t.Topic), WhenFull: driver.DropsOld, Hint: t.hint, Unknown: t.untold,
+		Size: t.maxBytes, PerMessage: t.share, MostPerMessage: t.mostPerMessage, Lasting: true, Frees: t.shrinks,
+	}
+	logs, err := v.logsOf(ctx, t.Topic)
+	if err != nil {
+		return room, err
 	}
 	for _, log := range logs {
-		if v.logs[log.partitionID] == nil {
-			v.logs[log.partitionID] = &retainedLog{surveyedTopic: v.topics[log.topic], oldEnd: log.end}
-		}
-		byTopic[log.topic] = append(byTopic[log.topic], v.logs[log.partitionID])
+		t.logs[log.partition] = cmp.Or(t.logs[log.partition], &retainedLog{})
 	}
-	reading, cancel := context.WithTimeout(ctx, timeToRead)
-	defer cancel()
-	err = clients.ForEach(ctx, len(logs), fetchesAtOnce, func(_ context.Context, i int) error {
-		l, now := v.logs[logs[i].partitionID], measuredLog{partitionLog: logs[i], before: earlier[logs[i].partitionID]}
-		if !l.tiered { // whose size leaves out what is remote
-			now.size = sizes.of(logs[i])
-		}
-		l.advance(reading, v.server, now, v.slowestAt(logs[i]), bytesToRead/int64(len(logs)))
-		return nil
-	})
+	fullest, err := t.fullest(ctx, logs, sizes)
 	if err != nil {
-		return err
+		return room, err
 	}
-	for _, topic := range v.limited {
-		look.Rooms = append(look.Rooms, v.topics[topic].rooms(byTopic[topic])...)
-		if why := cmp.Or(v.readers.whyUnproved(topic), v.readers.whyIncomplete()); why != "" {
-			look.Doubt("the load pushes unread messages out of topic "+topic, why)
-		}
-		audit := func(ctx context.Context) (string, error) { return v.audit(ctx, byTopic[topic]) }
-		look.Audits = append(look.Audits, audit)
-	}
-	return nil
-}
-
-// room returns one of the topic's rooms, with nothing free.
-func (t *surveyedTopic) room(whenFull driver.Overflow) driver.Room {
-	return driver.Room{
-		Name: fmt.Sprintf("topic %s (retention.bytes)", t.Topic), WhenFull: whenFull, Hint: "leave --stream out",
-		Size: t.maxBytes, PerMessage: t.share, MostPerMessage: t.mostPerMessage, Lasting: true,
-	}
-}
-
-// rooms describes a topic by its fullest partition.
-func (t *surveyedTopic) rooms(logs []*retainedLog) []driver.Room {
-	read, unread := t.room(driver.DropsRead), t.room(driver.DropsUnread)
-	read.Free, unread.Free, unread.Frees = unlimited, unlimited, true
-	for _, l := range logs {
-		read.Overflowed += l.droppedRead
-		unread.Overflowed += l.droppedUnread
-		if size, _ := l.size.Get(); l.start < min(l.oldEnd, l.slowest.offset) || l.droppedRead > 0 {
-			read.Free = min(read.Free, max(0, t.maxBytes-size))
-		}
-		if l.slowest == noReader && l.droppedUnread == 0 {
-			continue
-		}
-		if free := max(0, t.maxBytes-l.unreadBytes()); free < unread.Free {
-			unread.Free, unread.Unseen, unread.Hint = free, l.whyUnseen(), read.Hint+l.furtherHint()
-		}
-		if stuck := !l.slowest.active && (l.foreign || l.unreadable); stuck && !t.shrinks {
-			unread.Frees = false
+	size, sized := fullest.Get()
+	// To read is a load too. Unless the topic is an end of a path, the subscribers notice a message of others.
+	if near := t.untold != "" || !sized || size > t.maxBytes/2; near && !t.others && v.trial.End != driver.BothEnds {
+		if err := t.search(ctx, v.server, logs); isDenied(err) {
+			look.Doubt("the load pushes out what others write to topic "+t.Topic+" during the run", "the user may not read that topic")
+		} else if err != nil {
+			return room, err
 		}
 	}
-	return slices.DeleteFunc([]driver.Room{read, unread}, func(r driver.Room) bool { return r.Free == unlimited })
+	room.Free, room.OnlyBench, room.Unseen, room.Unknown = max(0, t.maxBytes-size), !t.others, t.unseen, cmp.Or(t.untold, fullest.WhyUnknown())
+	return t.filled.Note(room), nil
 }
 
-func (l *retainedLog) whyUnseen() string {
-	switch {
-	case l.unreadBytes() != unlimited:
-		return l.slowest.unseen
-	case l.unreadable:
-		return "the user may not read the topic, and the server does not tell its size"
-	}
-	return "there was too much to count, and the server does not tell the topic's size"
-}
-
-func (l *retainedLog) furtherHint() string {
-	switch {
-	case l.slowest.hidden:
-		return ", or let the user describe the cluster and the offsets of all groups"
-	case l.slowest.group == "":
-		return ", or raise retention.bytes"
-	}
-	return ", let the group " + l.slowest.group + " catch up, or raise retention.bytes"
-}
-
-// audit is one of the Audits of a look, for the logs of one topic. It counts them anew, and uses none of their marks.
-func (v *survey) audit(ctx context.Context, logs []*retainedLog) (threat string, _ error) {
-	var overfull atomic.Int64
+// fullest returns the bytes of the largest partition. If the server does not tell and they matter, it counts them.
+func (t *retainedTopic) fullest(ctx context.Context, logs []partitionLog, sizes replicaSizes) (driver.Told[int64], error) {
+	const bytesToRead = 256 << 20 // in one look
+	bytes := make([]int64, len(logs))
+	errUncounted := errors.New("too much to count")
 	err := clients.ForEach(ctx, len(logs), fetchesAtOnce, func(ctx context.Context, i int) error {
-		l := logs[i]
-		if size, sized := l.size.Get(); sized && size <= l.maxBytes || l.end == l.oldEnd {
+		log, l := logs[i], t.logs[logs[i].partition]
+		if size, told := sizes.of(log).Get(); told && !t.tiered { // whose size leaves out what is remote
+			bytes[i] = size
 			return nil
+		} else if !t.others || t.untold != "" {
+			return errUncounted
 		}
-		oldest, _, err := l.search(ctx, l.needed, unlimited, isOfOthers(v.server))
-		if err != nil {
-			return err
-		}
-		bytes, _, err := l.count(ctx, oldest, l.maxBytes)
-		if bytes > l.maxBytes {
-			overfull.Add(1)
+		var err error
+		l.counted, err = log.walk(ctx, max(l.counted, log.start), bytesToRead/int64(len(logs)), func(e excerpt) bool {
+			l.bytes += e.bytes
+			return true
+		})
+		if bytes[i] = l.bytes; err == nil && l.counted < log.end {
+			return errUncounted
 		}
 		return err
 	})
-	if overfull.Load() == 0 {
-		return "", err
+	switch {
+	case isDenied(err):
+		return driver.Unknown[int64]("the user may neither describe the cluster nor read the topic"), nil
+	case errors.Is(err, errUncounted):
+		return driver.Unknown[int64]("the server does not tell its size, and there is too much to count"), nil
 	}
-	unread := "unread messages"
-	if why := logs[0].slowest.unseen; why != "" {
-		unread = "messages that may be unread, because " + why
-	}
-	return fmt.Sprintf("topic %s is now so far beyond its retention.bytes that the server's next check can delete %s", logs[0].topic, unread), nil
+	return driver.Known(slices.Max(bytes)), err
 }

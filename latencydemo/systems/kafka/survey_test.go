@@ -1,15 +1,12 @@
 package kafka
 
 import (
-	"errors"
 	"math"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -31,26 +28,27 @@ func surveyOf(t *testing.T, trial *driver.Trial, s *driver.Server) func() driver
 	}
 }
 
-// topicRoom is what matters of a room of a topic.
+// topicRoom is what matters of the room of a topic.
 type topicRoom struct {
-	FreeMB     float64
-	Frees      bool
-	Overflowed int64
+	FreeMB                      float64
+	OnlyBench, Unknown, Assumed bool
+	Overflowed                  int64
 }
 
-type topicRooms map[driver.Overflow]topicRoom
-
-func wantRooms(t *testing.T, look driver.Look, want topicRooms) {
+func wantRoom(t *testing.T, look driver.Look, want ...topicRoom) {
 	t.Helper()
-	got := topicRooms{}
+	var got []topicRoom
 	for _, r := range look.Rooms {
-		if r.WhenFull != driver.RefusesWrites {
-			got[r.WhenFull] = topicRoom{float64(r.Free) / 1e6, r.Frees, r.Overflowed}
+		if r.WhenFull == driver.DropsOld {
+			got = append(got, topicRoom{float64(r.Free) / 1e6, r.OnlyBench, r.Unknown != "", r.Unseen != "", r.Overflowed})
+		}
+		if last := len(got) - 1; r.Unknown != "" {
+			got[last].FreeMB = 0
 		}
 	}
 	const headersMB = 0.1
-	if diff := cmp.Diff(want, got, cmpopts.EquateApprox(0, headersMB)); diff != "" || len(look.Doubts) > 0 {
-		t.Errorf("doubts %q; rooms (-want +got)\n%s", look.Doubts, diff)
+	if diff := cmp.Diff(want, got, cmpopts.EquateApprox(0, headersMB)); diff != "" {
+		t.Errorf("rooms (-want +got)\n%s", diff)
 	}
 }
 
@@ -58,188 +56,83 @@ func TestRoomsOfTopics(t *testing.T) {
 	t.Parallel()
 	_, n := startFake(t)
 	n.testRoomsOfTopics(t)
-	n.testUnevenMessages(t)
-	n.testAudit(t)
 }
 
 const keepsFourMB = "retention.bytes=4000000 segment.bytes=1048576"
 
 func (n *neighbour) testRoomsOfTopics(t *testing.T) {
-	const read, unread = driver.DropsRead, driver.DropsUnread
-	const noGroup, atLarge, atEnd = -1, 1000, 1100
-	type written struct {
+	type written []struct {
 		whose byte
 		count int // of 10 kB
 	}
 	for _, tt := range []struct {
 		topic, properties string
+		before, then      written
 		committed         int64
-		member            bool
-		then              []written
-		cutAt             int64
-		thenCommitted     int64
-		want              topicRooms
+		end               driver.End
+		want              []topicRoom
 	}{
-		{topic: "unlimited", properties: "retention.bytes=-1", want: topicRooms{}},
-		{topic: "no-group", committed: noGroup, want: topicRooms{read: {FreeMB: 2}}},
-		{topic: "all-unread", want: topicRooms{unread: {FreeMB: 2}}},
-		{topic: "large-unread", committed: atLarge, want: topicRooms{read: {FreeMB: 2}, unread: {FreeMB: 3}}},
-		{topic: "being-read", member: true, want: topicRooms{unread: {FreeMB: 2, Frees: true}}},
-		{topic: "one-segment", properties: "segment.bytes=50000000 max.message.bytes=1000000 segment.ms=604800000", want: topicRooms{unread: {FreeMB: 2}}},
-		{topic: "beyond-the-end", committed: 2 * atEnd, want: topicRooms{unread: {FreeMB: 2}}},
-		{topic: "loaded", committed: atLarge, then: []written{{ours, 150}}, want: topicRooms{read: {FreeMB: 0.5}, unread: {FreeMB: 1.5}}},
+		{topic: "unlimited", properties: "retention.bytes=-1", before: written{{theirs, 1}}},
+		{topic: "no-group", before: written{{theirs, 100}}, want: []topicRoom{{FreeMB: 3}}},
+		{topic: "all-read", before: written{{theirs, 100}}, committed: 100, then: written{{ours, 150}}, want: []topicRoom{{FreeMB: 1.5}}},
+		{topic: "only-ours", before: written{{ours, 100}}, then: written{{ours, 200}}, want: []topicRoom{{FreeMB: 1, OnlyBench: true}}},
+		{topic: "theirs-among-ours", before: written{{ours, 150}, {theirs, 1}, {ours, 49}}, want: []topicRoom{{FreeMB: 2}}},
+		{topic: "theirs-come-late", end: driver.FarEnd, then: written{{ours, 250}, {theirs, 1}, {ours, 49}}, want: []topicRoom{{FreeMB: 1}}},
 		{
-			topic: "only-ours-unread", committed: atEnd, then: []written{{ours, 150}},
-			want: topicRooms{read: {FreeMB: 0.5}, unread: {FreeMB: 4, Frees: true}},
+			topic: "overfilled", properties: "segment.bytes=50000000", before: written{{theirs, 100}}, then: written{{theirs, 302}},
+			want: []topicRoom{{Overflowed: 1}},
 		},
-		{
-			topic: "theirs-among-ours", committed: atEnd, then: []written{{ours, 100}, {theirs, 1}, {ours, 49}},
-			want: topicRooms{read: {FreeMB: 0.5}, unread: {FreeMB: 2.5}}, // the growth between two looks counts as a whole
-		},
-		{
-			topic: "overflowed", committed: 30, then: []written{{ours, 240}}, cutAt: 100,
-			want: topicRooms{read: {Overflowed: 30}, unread: {Overflowed: 70}},
-		},
-		{
-			topic: "overflowed-and-reset", committed: 30, then: []written{{ours, 240}}, cutAt: 100, thenCommitted: 100,
-			want: topicRooms{read: {Overflowed: 30}, unread: {Overflowed: 70}},
-		},
-		{topic: "purged-by-others", cutAt: 10, want: topicRooms{unread: {FreeMB: 2}}},
 	} {
 		t.Run(tt.topic, func(t *testing.T) {
+			write := func(all written) {
+				for _, w := range all {
+					n.write(t, tt.topic, w.whose, w.count, 10_000)
+				}
+			}
 			n.addTopic(t, tt.topic, 1, keepsFourMB+" "+tt.properties)
-			n.write(t, tt.topic, theirs, atLarge, 1000)
-			n.write(t, tt.topic, theirs, atEnd-atLarge, 10_000)
-			n.commit(t, groupName(&driver.Server{TrialID: "killed"}, tt.topic, 0), tt.topic, 0)
-			if tt.committed != noGroup {
-				n.commit(t, "slow-"+tt.topic, tt.topic, tt.committed)
-				n.commit(t, "fast", tt.topic, atEnd)
-			}
-			if tt.member {
-				n.join(t, "slow-"+tt.topic, tt.topic)
+			if write(tt.before); tt.committed > 0 {
+				n.commit(t, "fast", tt.topic, tt.committed)
 			}
 			trial := trialOf(t, caseWith(t, ""))
-			trial.Case.Payload = 10_000
+			trial.End = tt.end
 			look := surveyOf(t, trial, n.prepare(t, trial, tt.topic))
 			look()
-			for _, w := range tt.then {
-				n.write(t, tt.topic, w.whose, w.count, trial.Case.Payload)
-			}
-			if tt.cutAt > 0 {
-				answers, err := n.admin.DeleteRecords(t.Context(), kadm.Offsets{tt.topic: {0: {Topic: tt.topic, At: tt.cutAt}}})
-				must(t, errors.Join(err, answers.Error()))
-			}
-			if tt.thenCommitted > 0 {
-				n.commit(t, "slow-"+tt.topic, tt.topic, tt.thenCommitted)
-			}
-			wantRooms(t, look(), tt.want)
+			write(tt.then)
+			wantRoom(t, look(), tt.want...)
 		})
 	}
 }
 
-// A few large messages hold most of the bytes, and a reader has yet to come to them.
-func (n *neighbour) testUnevenMessages(t *testing.T) {
-	const small, large = 20_000, 200 // messages of 10 B and of 10 kB
-	for _, tt := range []struct {
-		topic         string
-		smallBefore   int
-		first, second int64 // what the group has committed at two looks
-	}{
-		{"large-first", 10, 10, 10},
-		{"large-hidden", 10_300, 10, 10},
-		{"large-last", small, 10, 10},
-		{"large-hidden-approached", 10_300, 0, 10_000},
-		{"large-last-approached", small, 0, small - 2000},
-	} {
-		t.Run(tt.topic, func(t *testing.T) {
-			n.addTopic(t, tt.topic, 1, keepsFourMB)
-			n.write(t, tt.topic, theirs, tt.smallBefore, 10)
-			n.write(t, tt.topic, theirs, large, 10_000)
-			n.write(t, tt.topic, theirs, small-tt.smallBefore, 10)
-			n.commit(t, "slow-"+tt.topic, tt.topic, tt.first)
-			trial := trialOf(t, caseWith(t, ""))
-			look := surveyOf(t, trial, n.prepare(t, trial, tt.topic))
-			look()
-			n.commit(t, "slow-"+tt.topic, tt.topic, tt.second)
-			rooms := look().Rooms
-			i := slices.IndexFunc(rooms, func(r driver.Room) bool { return r.WhenFull == driver.DropsUnread })
-			const besideAll, besideLarge = 1e6, 2e6 // the first allows for the headers of small batches
-			if i < 0 || rooms[i].Free < besideAll || rooms[i].Free > besideLarge {
-				t.Errorf("want %v to %v bytes free in %+v", besideAll, besideLarge, rooms)
-			}
-		})
-	}
-}
-
-// Others fill a topic during the run, and the server has not applied its limit yet.
-func (n *neighbour) testAudit(t *testing.T) {
-	const old = 100
-	for _, tt := range []struct {
-		topic     string
-		committed int64
-		whose     byte
-		added     int // of 10 kB
-		want      bool
-	}{
-		{"below-the-limit", 0, theirs, 290, false},
-		{"unread-beyond-it", 0, ours, 302, true},
-		{"read-beyond-it", old, theirs, 390, false},
-		{"ours-beyond-it", old, ours, 410, false},
-		{"new-beyond-it", old, theirs, 410, true},
-	} {
-		t.Run(tt.topic, func(t *testing.T) {
-			n.addTopic(t, tt.topic, 1, "retention.bytes=4000000 segment.bytes=50000000")
-			n.write(t, tt.topic, theirs, old, 10_000)
-			n.commit(t, "slow-"+tt.topic, tt.topic, tt.committed)
-			trial := trialOf(t, caseWith(t, ""))
-			look := surveyOf(t, trial, n.prepare(t, trial, tt.topic))
-			look()
-			n.write(t, tt.topic, tt.whose, tt.added, 10_000)
-			threat, err := look().Audits[0](t.Context())
-			must(t, err)
-			if diff := cmp.Diff(tt.want, strings.Contains(threat, "next check can delete unread messages")); diff != "" {
-				t.Errorf("%q (-want +got)\n%s", threat, diff)
-			}
-		})
-	}
-}
-
-// A topic holds 1 MB that a group has read and 1 MB that it has not, and then gets 1 MB more.
+// A topic holds 1 MB, and then gets 1 MB more.
 func TestOnlyWhatIsCountedIsRoom(t *testing.T) {
 	t.Parallel()
 	noSize := answers(kmsg.DescribeLogDirs, kerr.ClusterAuthorizationFailed, always)
 	noReading := answers(kmsg.Fetch, kerr.TopicAuthorizationFailed, always)
+	noLimit := answers(kmsg.DescribeConfigs, kerr.TopicAuthorizationFailed, always)
 	for name, tt := range map[string]struct {
+		whose  byte
 		faults []kfake.Fault
-		wantMB []float64
+		want   topicRoom
 	}{
-		"all is told": {nil, []float64{3, 2}},
-		"no size":     {[]kfake.Fault{noSize}, []float64{3, 2}},
-		"no reading":  {[]kfake.Fault{noReading}, []float64{2, 1}},
-		"neither":     {[]kfake.Fault{noSize, noReading}, []float64{0, 0}},
-		"no groups":   {[]kfake.Fault{answers(kmsg.OffsetFetch, kerr.GroupAuthorizationFailed, always)}, []float64{2, 1}},
-		"no offsets":  {[]kfake.Fault{answers(kmsg.ListOffsets, kerr.TopicAuthorizationFailed, always)}, []float64{0, 0}},
+		"no size":        {theirs, []kfake.Fault{noSize}, topicRoom{FreeMB: 2}},
+		"no groups":      {theirs, []kfake.Fault{answers(kmsg.ListGroups, kerr.GroupAuthorizationFailed, always)}, topicRoom{FreeMB: 2}},
+		"no reading":     {ours, []kfake.Fault{noReading}, topicRoom{FreeMB: 2, Assumed: true}},
+		"neither":        {ours, []kfake.Fault{noSize, noReading}, topicRoom{Unknown: true, Assumed: true}},
+		"no limit":       {theirs, []kfake.Fault{noLimit}, topicRoom{Unknown: true}},
+		"no limit, ours": {ours, []kfake.Fault{noLimit}, topicRoom{Unknown: true, OnlyBench: true}},
 	} {
-		c, n := startFake(t)
-		n.addTopic(t, "orders", 1, keepsFourMB)
-		n.write(t, "orders", theirs, 1000, 1000)
-		n.write(t, "orders", theirs, 100, 10_000)
-		n.commit(t, "billing", "orders", 1000)
-		trial := trialOf(t, caseWith(t, ""))
-		look := surveyOf(t, trial, n.prepare(t, trial, "orders"))
-		c.Fault(tt.faults...)
-		var got []float64
-		for range tt.wantMB {
-			for _, r := range look().Rooms {
-				if r.WhenFull == driver.DropsUnread {
-					got = append(got, float64(r.Free)/1e6)
-				}
-			}
+		t.Run(name, func(t *testing.T) {
+			c, n := startFake(t)
+			n.addTopic(t, "orders", 1, keepsFourMB)
+			n.write(t, "orders", tt.whose, 100, 10_000)
+			trial := trialOf(t, caseWith(t, ""))
+			s := n.prepare(t, trial, "orders")
+			c.Fault(tt.faults...)
+			look := surveyOf(t, trial, s)
+			look()
 			n.write(t, "orders", ours, 100, 10_000)
-		}
-		if diff := cmp.Diff(tt.wantMB, got, cmpopts.EquateApprox(0, 0.1)); diff != "" {
-			t.Errorf("%s: MB free (-want +got)\n%s", name, diff)
-		}
+			wantRoom(t, look(), tt.want)
+		})
 	}
 }
 
@@ -297,7 +190,7 @@ func TestRoomsOfDisks(t *testing.T) {
 
 func TestDoubts(t *testing.T) {
 	t.Parallel()
-	const disk, topic = "the load fills a disk of the server, because ", "the load pushes unread messages out of topic orders, because "
+	const disk = "the load fills a disk of the server, because "
 	noCluster := answers(kmsg.DescribeLogDirs, kerr.ClusterAuthorizationFailed, always)
 	noReading := answers(kmsg.Fetch, kerr.TopicAuthorizationFailed, always)
 	for _, tt := range []struct {
@@ -309,9 +202,9 @@ func TestDoubts(t *testing.T) {
 		{3, nil, []string{disk + "it does not tell its free space, as Kafka does since 3.3"}},
 		{4, []kfake.Fault{noReading}, nil},
 		{4, []kfake.Fault{noCluster, noReading}, []string{disk + "the user may not describe the cluster"}},
-		{4, []kfake.Fault{answers(kmsg.OffsetFetch, kerr.GroupAuthorizationFailed, always)}, []string{topic + "the user may not describe all groups"}},
+		{4, []kfake.Fault{answers(kmsg.OffsetFetch, kerr.GroupAuthorizationFailed, always)}, nil},
 		{4, []kfake.Fault{answers(kmsg.DescribeConfigs, kerr.TopicAuthorizationFailed, always)},
-			[]string{"the load pushes out or replaces messages of others in a named topic, because the user may not describe its configuration"}},
+			[]string{"the load pushes out or replaces what others write to a named topic during the run, because the user may not describe its configuration"}},
 	} {
 		versions := kversion.Stable()
 		versions.SetMaxKeyVersion(kmsg.DescribeLogDirs.Int16(), tt.logDirsVersion)

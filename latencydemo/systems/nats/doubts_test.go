@@ -10,6 +10,7 @@ import (
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/driver/drivertest"
 	"felix/latencydemo/internal/trial/runplan"
+	"felix/latencydemo/internal/trial/trialtest"
 	"felix/latencydemo/systems/internal/systemtest"
 )
 
@@ -45,15 +46,19 @@ func TestNATSNamesItsDoubts(t *testing.T) {
 	}
 }
 
-// The messages of consumers that the user could not list counted as read.
-func TestUnlistedConsumersKeepTheirMessages(t *testing.T) {
+func TestLoadNeedsTheLimitsButNoReaders(t *testing.T) {
 	racetest.Only(t, racetest.Inhabited)
-	s, stream := withUnread(t, "CONSUMER.LIST.*")
-	for total, want := range map[int64]systemtest.Outcome{20: systemtest.Doubted, 1000: systemtest.Refused} {
-		r, err := s.try(jetStreamCase, func(spec *runplan.Spec) { asBench(spec); loadOf(stream.Stream, total)(spec) })
-		if systemtest.WantOutcome(t, r, err, want); !stream.Intact(t) {
-			t.Error("an unread message is gone")
-		}
+	for call, refused := range map[string]bool{"CONSUMER.LIST.*": false, "STREAM.MSG.GET.*": false, "STREAM.LIST": true, "STREAM.INFO.*": true} {
+		t.Run(call, func(t *testing.T) {
+			s, stream := withUnread(t, call)
+			r, err := s.try(coreNATS, func(spec *runplan.Spec) { asBench(spec); loadOf(stream.Stream, 20)(spec) })
+			if refused {
+				systemtest.WantUsageError(t, err, "cannot tell how much room", "leave out --stream")
+				return
+			}
+			owner{T: t}.must(r, err)
+			trialtest.MustBeComplete(t, r)
+		})
 	}
 }
 

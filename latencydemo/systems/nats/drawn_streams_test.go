@@ -3,7 +3,6 @@ package nats_test
 import (
 	"fmt"
 	"maps"
-	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -19,15 +18,16 @@ import (
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/trialtest"
+	"felix/latencydemo/systems/internal/systemtest"
 )
 
-func TestFewDrawnStreamsKeepTheirUnreadMessages(t *testing.T) {
+func TestFewDrawnStreamsKeepTheirMessages(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
 	tryDrawnStreams(t, newestRelease, 0, 1, 2, 3)
 }
 
-func TestDrawnStreamsKeepTheirUnreadMessages(t *testing.T) {
+func TestDrawnStreamsKeepTheirMessages(t *testing.T) {
 	racetest.Only(t, racetest.Inhabited)
 	seeds := make([]uint64, 200)
 	for i := range seeds {
@@ -37,8 +37,8 @@ func TestDrawnStreamsKeepTheirUnreadMessages(t *testing.T) {
 	t.Run(string(oldRelease), func(t *testing.T) { tryDrawnStreams(t, oldRelease, seeds...) })
 }
 
-// tryDrawnStreams draws a user's streams and a load for each seed. Its oracle notes what the readers acknowledge while they do so, and
-// asks the server for no position.
+// tryDrawnStreams draws a user's streams and a load for each seed. Its oracle is that every message of the user is still there,
+// read or not, and that an offline push consumer has delivered none.
 func tryDrawnStreams(t *testing.T, version release, seeds ...uint64) {
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -50,6 +50,7 @@ func tryDrawnStreams(t *testing.T, version release, seeds ...uint64) {
 				c.Batch = 1
 			}
 			total -= total % int64(c.Batch)
+			d.tryDeliverySubject(c)
 			r, err := d.front.try(c, loadOf(d.streams[0].name+".in", total))
 			switch {
 			case err != nil && (mustRun || finding.CodeOf(err) != finding.CodeNoRoom):
@@ -67,7 +68,7 @@ func tryDrawnStreams(t *testing.T, version release, seeds ...uint64) {
 			d.awaitQuiet()
 			for _, stream := range d.streams {
 				if diff := cmp.Diff([]uint64(nil), stream.missing(d.owner)); diff != "" {
-					t.Errorf("unread messages are gone from stream %s (-want +got):\n%s", stream.name, diff)
+					t.Errorf("messages are gone from stream %s (-want +got):\n%s", stream.name, diff)
 				}
 			}
 		})
@@ -86,9 +87,10 @@ type drawing struct {
 
 	streams []*drawnStream // the first one stores the load
 	limited *drawnStream
+	pushing []jetstream.PushConsumer // without a subscriber
 }
 
-// twist makes a stream look read although it is not, or lets it only seem to do so.
+// twist is a feature that must neither cost a message nor keep a load that fits from running.
 type twist string
 
 const (
@@ -96,8 +98,8 @@ const (
 	schedules      twist = "messages that are not yet due"
 	lastPerSubject twist = "a consumer with last_per_subject"
 	givenUp        twist = "messages that have used up max_deliver"
-	unknownField   twist = "an unknown field" // which stands for a reader that no list shows
-	unsetField     twist = "an unknown field that is not set"
+	unknownField   twist = "an unknown field"
+	lifetimes      twist = "allow_msg_ttl"
 )
 
 // drawnStream is what the oracle knows of a stream.
@@ -105,12 +107,8 @@ type drawnStream struct {
 	jetstream.Stream
 	name     string
 	messages map[uint64]*jetstream.RawStreamMsg
-	unread   map[uint64]bool
-	doubtful bool  // the server need not show that its messages are read
 	cost     int64 // the bytes that it has counted for a message as large as the largest of the load; 0 = it gets none
-
-	// These count messages of the load, and are 0 without a limit.
-	free, read int64 // that fit now, and in place of those before the first unread one
+	free     int64 // how many messages of the load fit below its limit
 }
 
 func oneOf[T any](d *drawing, all ...T) T { return all[d.IntN(len(all))] }
@@ -128,7 +126,7 @@ func (d *drawing) inhabit(name string) workload.Case {
 	if d.IntN(8) == 0 {
 		origin.Retention, c.System = jetstream.WorkQueuePolicy, workload.SystemNATS
 	}
-	d.twist = oneOf(d, noTwist, noTwist, noTwist, noTwist, schedules, lastPerSubject, givenUp, unknownField, unsetField)
+	d.twist = oneOf(d, noTwist, noTwist, noTwist, noTwist, schedules, lastPerSubject, givenUp, unknownField, lifetimes)
 	if d.twist == schedules && d.release == oldRelease {
 		d.twist = givenUp
 	}
@@ -140,6 +138,7 @@ func (d *drawing) inhabit(name string) workload.Case {
 	} else {
 		copied = d.drawCopy(&origin)
 	}
+	origin.AllowMsgTTL = d.twist == lifetimes
 	d.create(origin)
 	finishTwist := d.beginTwist(d.streams[0])
 	if copied != nil && origin.RePublish != nil {
@@ -163,18 +162,12 @@ func (d *drawing) inhabit(name string) workload.Case {
 	for _, s := range d.streams {
 		d.addReaders(s, caughtUp)
 	}
-	if copied != nil && copied.Sources != nil && d.release == oldRelease {
-		d.streams[0].doubtful = true
-	}
 	finishTwist()
 	isQueue := copied != nil && copied.Retention == jetstream.WorkQueuePolicy
-	if isQueue {
-		d.noteUncopied(name + ".job")
-	}
 	if limited := oneOf(d, d.streams...); isQueue {
-		d.limit(d.streams[0], caughtUp)
+		d.limit(d.streams[0])
 	} else {
-		d.limit(limited, caughtUp)
+		d.limit(limited)
 	}
 	return c
 }
@@ -195,7 +188,6 @@ func (d *drawing) beginTwist(s *drawnStream) (finish func()) {
 			m.Header.Set("Nats-Schedule", "@at "+time.Now().Add(time.Hour).UTC().Format(time.RFC3339))
 			m.Header.Set("Nats-Schedule-Target", s.name+".job")
 			d.must(d.js.PublishMsg(d.Context(), m))
-			s.unread[i+1] = true
 		}
 	case lastPerSubject:
 		config := jetstream.ConsumerConfig{Durable: "latest", DeliverPolicy: jetstream.DeliverLastPerSubjectPolicy, FilterSubject: s.name + ".>"}
@@ -208,7 +200,7 @@ func (d *drawing) beginTwist(s *drawnStream) (finish func()) {
 			}
 			told, err := consumer.Info(d.Context()) // the reader stops when it has got as many as were said to be pending
 			d.must(told, err)
-			s.noteUnread(d.consume(consumer, int(told.NumPending), "acks", -1))
+			d.consume(consumer, int(told.NumPending), "acks", -1)
 		}
 	case givenUp:
 		return func() {
@@ -216,39 +208,20 @@ func (d *drawing) beginTwist(s *drawnStream) (finish func()) {
 			d.must(consumer, err)
 			const refused = 5
 			before := d.IntN(len(s.messages) / 2)
-			acked := d.consume(consumer, before, "acks", 2)
+			d.consume(consumer, before, "acks", 2)
 			for range 2 * refused {
 				m, err := consumer.Next()
 				d.must(m, err)
 				d.must(d.js.Conn().Request(m.Reply(), []byte("-NAK"), time.Minute))
 			}
-			maps.Copy(acked, d.consume(consumer, len(s.messages)-before-refused, "acks", 2)) // these move the ack floor past them
-			s.noteUnread(acked)
+			d.consume(consumer, len(s.messages)-before-refused, "acks", 2) // these move the ack floor past them
 			restart()
 		}
 	case unknownField:
 		d.front = d.server.addingField(oneOf(d, aboutStream, aboutConsumers), `"next_year":`+oneOf(d, "true", "-1", `"on"`, `{"readers":["a"]}`))
-		return func() {
-			for _, s := range d.streams {
-				s.noteUnread(nil)
-			}
-			restart()
-		}
-	case unsetField:
-		d.front = d.server.addingField(oneOf(d, aboutStream, aboutConsumers), `"next_year":`+oneOf(d, "false", "0", `""`, `{"readers":[]}`))
-	case noTwist:
+	case noTwist, lifetimes:
 	}
 	return restart
-}
-
-// noteUnread notes a reader without a proved position, which needs all messages but those which it has acknowledged.
-func (s *drawnStream) noteUnread(acked map[uint64]bool) {
-	s.doubtful = true
-	for seq := range s.messages {
-		if !acked[seq] {
-			s.unread[seq] = true
-		}
-	}
 }
 
 // drawCopy returns a stream that gets messages from origin, or nil.
@@ -283,7 +256,7 @@ func (d *drawing) create(c jetstream.StreamConfig) {
 	}
 	stream, err := d.js.CreateStream(d.Context(), c)
 	d.must(stream, err)
-	d.streams = append(d.streams, &drawnStream{Stream: stream, name: c.Name, unread: map[uint64]bool{}})
+	d.streams = append(d.streams, &drawnStream{Stream: stream, name: c.Name})
 }
 
 // writeUneven writes runs of messages, each with its own size and headers.
@@ -330,9 +303,9 @@ func (s *drawnStream) readBack(o owner) {
 	}
 }
 
-// missing returns the unread messages that are no longer there.
+// missing returns the messages that are no longer there.
 func (s *drawnStream) missing(o owner) (gone []uint64) {
-	for _, seq := range slices.Sorted(maps.Keys(s.unread)) {
+	for _, seq := range slices.Sorted(maps.Keys(s.messages)) {
 		if m, err := s.GetMsg(o.Context(), seq); err != nil || !slices.Equal(m.Data, s.messages[seq].Data) {
 			gone = append(gone, seq)
 		}
@@ -342,10 +315,16 @@ func (s *drawnStream) missing(o owner) (gone []uint64) {
 
 func (d *drawing) addReaders(s *drawnStream, caughtUp bool) {
 	if s.CachedInfo().Config.Retention == jetstream.WorkQueuePolicy {
-		s.noteUnread(nil)
 		return
 	}
-	for i := range oneOf(d, 1, 1, 2, 3) {
+	if d.IntN(2) == 0 {
+		pushing, err := s.CreatePushConsumer(d.Context(), jetstream.ConsumerConfig{
+			Durable: "pushing", DeliverSubject: "to." + s.name, AckPolicy: oneOf(d, jetstream.AckNonePolicy, jetstream.AckExplicitPolicy),
+		})
+		d.must(pushing, err)
+		d.pushing = append(d.pushing, pushing)
+	}
+	for i := range oneOf(d, 0, 1, 1, 2, 3) {
 		prefix, _, _ := strings.Cut(s.messages[1].Subject, ".")
 		config := jetstream.ConsumerConfig{
 			Durable: fmt.Sprint("reader", i), AckWait: time.Hour, MaxDeliver: oneOf(d, -1, -1, 1, 2), MemoryStorage: !d.restarts,
@@ -363,23 +342,16 @@ func (d *drawing) addReaders(s *drawnStream, caughtUp bool) {
 		}
 		if habit == "has not begun" && taken < len(wanted) {
 			config.DeliverPolicy, config.OptStartSeq = jetstream.DeliverByStartSequencePolicy, wanted[taken]
-			wanted, taken = wanted[taken:], 0
+			taken = 0
 		}
 		consumer, err := s.CreateConsumer(d.Context(), config)
 		d.must(consumer, err)
-		s.doubtful = s.doubtful || config.MaxDeliver > 0 || habit == "refuses some"
-		acked := d.consume(consumer, taken, habit, config.MaxDeliver)
-		for _, seq := range wanted {
-			if !acked[seq] {
-				s.unread[seq] = true
-			}
-		}
+		d.consume(consumer, taken, habit, config.MaxDeliver)
 	}
 }
 
-// consume takes so many messages, and returns those that it has acknowledged.
-func (d *drawing) consume(consumer jetstream.Consumer, n int, habit string, maxDeliver int) map[uint64]bool {
-	acked := map[uint64]bool{}
+// consume takes so many messages.
+func (d *drawing) consume(consumer jetstream.Consumer, n int, habit string, maxDeliver int) {
 	fetch := func(n int) (all []jetstream.Msg) {
 		for len(all) < n {
 			batch, err := consumer.Fetch(n - len(all))
@@ -395,8 +367,6 @@ func (d *drawing) consume(consumer jetstream.Consumer, n int, habit string, maxD
 	}
 	refused := 0
 	for _, m := range fetch(n) {
-		at, err := m.Metadata()
-		d.must(at, err)
 		switch some := d.IntN(30) == 0; {
 		case some && habit == "holds some":
 		case some && habit == "refuses some":
@@ -404,7 +374,6 @@ func (d *drawing) consume(consumer jetstream.Consumer, n int, habit string, maxD
 			refused++
 		default:
 			answer(m, "+ACK")
-			acked[at.Sequence.Stream] = true
 		}
 	}
 	if maxDeliver == 2 {
@@ -418,66 +387,46 @@ func (d *drawing) consume(consumer jetstream.Consumer, n int, habit string, maxD
 		for range batch.Messages() {
 		}
 	}
-	return acked
 }
 
-// noteUncopied notes the messages of a subject that the copy has no room for.
-func (d *drawing) noteUncopied(subject string) {
-	origin, copied := d.streams[0], map[string]bool{}
-	for _, m := range d.streams[1].messages {
-		copied[string(m.Data)] = true
-	}
-	for seq, m := range origin.messages {
-		if m.Subject == subject && !copied[string(m.Data)] {
-			origin.unread[seq] = true
+// tryDeliverySubject aims a load at the subject of each push consumer.
+func (d *drawing) tryDeliverySubject(c workload.Case) {
+	for _, consumer := range d.pushing {
+		_, err := d.front.try(c, loadOf(consumer.CachedInfo().Config.DeliverSubject, int64(c.Batch)))
+		systemtest.WantUsageError(d.T, err, "its consumer pushing delivers to", "leave out --stream")
+		info, err := consumer.Info(d.Context())
+		if d.must(info, err); info.Delivered.Consumer > 0 {
+			d.Errorf("%d messages of stream %s were consumed", info.Delivered.Consumer, info.Stream)
 		}
 	}
 }
 
 // limit gives a stream a limit that it has reached, or is near.
-func (d *drawing) limit(s *drawnStream, full bool) {
+func (d *drawing) limit(s *drawnStream) {
 	info := s.CachedInfo()
-	if s.free = oneOf[int64](d, 0, 30, 100, 400); full {
-		s.free = 0
-	}
-	firstUnread := slices.Min(append(slices.Collect(maps.Keys(s.unread)), math.MaxUint64))
-	var readBytes, readOnSubject, onSubject int64
-	for seq, m := range s.messages {
-		loaded := strings.HasSuffix(m.Subject, ".in")
-		if loaded {
-			onSubject++
-		}
-		if seq < firstUnread {
-			s.read, readBytes = s.read+1, readBytes+int64(len(m.Data)+len(m.Header.Get("Trace")))
-			if loaded {
-				readOnSubject++
-			}
-		}
-	}
+	s.free = oneOf[int64](d, 0, 30, 100, 400)
 	switch oneOf(d, "messages", "messages", "bytes", "bytes", "bytes", "subject") {
 	case "messages":
 		info.Config.MaxMsgs = int64(info.State.Msgs) + s.free
 	case "bytes":
-		info.Config.MaxBytes, s.read = int64(info.State.Bytes)+s.free*s.cost, readBytes/s.cost
+		info.Config.MaxBytes = int64(info.State.Bytes) + s.free*s.cost
 	default:
-		s.free += int64(info.State.Msgs) - onSubject // the other subjects must keep theirs
-		info.Config.MaxMsgsPerSubject, s.read = onSubject+s.free, readOnSubject
+		info.Config.MaxMsgsPerSubject = int64(info.State.Msgs) + s.free // the other subjects must keep theirs
+		for _, m := range s.messages {
+			if !strings.HasSuffix(m.Subject, ".in") {
+				s.free++
+			}
+		}
 	}
 	d.must(d.js.UpdateStream(d.Context(), info.Config))
 	d.limited = s
 }
 
-// loadSize returns a number of messages, most often near to what would push out the first unread one, and whether the load must run.
+// loadSize returns a number of messages, most often near to what would push out the first one, and whether the load must run.
 func (d *drawing) loadSize() (total int64, mustRun bool) {
 	const least = 10
-	s := d.limited
-	switch {
-	case len(s.unread) == 0 && !s.doubtful && s.free == 0 && s.read >= 4*least:
-		return s.read / 2, true
-	case s.free >= 2*least && d.IntN(4) == 0:
-		return s.free / 2, true
-	case len(s.unread) == 0: // nothing of the user's is at stake, and a load longer than the stream can overtake its own subscribers
-		return max(least, s.free+s.read), false
+	if free := d.limited.free; free >= 2*least && d.IntN(3) == 0 {
+		return free / 2, true
 	}
-	return max(least, int64(float64(s.free+s.read)*oneOf(d, 0.8, 0.95, 1.05, 1.3, 2, 4))), false
+	return max(least, int64(float64(d.limited.free)*oneOf(d, 0.8, 0.95, 1.05, 1.3, 2, 4))), false
 }

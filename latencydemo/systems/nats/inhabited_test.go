@@ -41,7 +41,7 @@ func inhabit(t *testing.T) (jetstream.JetStream, drivertest.Inhabited) {
 			}
 			at, err := billing.Info(t.Context())
 			o.must(at, errors.Join(err, streams.Err()))
-			return append(all, fmt.Sprint(at.AckFloor.Stream, at.Delivered.Stream, at.NumAckPending, o.has("orders", read+1), o.has("archive", 1)))
+			return append(all, fmt.Sprint(at.AckFloor.Stream, at.Delivered.Stream, at.NumAckPending, o.has("orders", 1), o.has("archive", 1)))
 		},
 	}
 }

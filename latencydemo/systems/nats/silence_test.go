@@ -51,5 +51,5 @@ func TestStreamsAreFoundWithoutHeaders(t *testing.T) {
 	o.write("a.job", 100, 10)
 	o.reader("a", "", 0)
 	_, err := s.try(coreNATS, loadOf("a.in", 1000))
-	systemtest.WantUsageError(t, err, "stream a (max_msgs)", "leave --stream out")
+	systemtest.WantUsageError(t, err, "stream a (max_msgs)", "leave out --stream")
 }

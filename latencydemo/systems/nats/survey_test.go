@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -158,80 +159,141 @@ func TestLoadLeavesUnreadMessages(t *testing.T) {
 	}
 }
 
-type messages struct{ count, bytes int }
-
-// writeAll adds messages to the stream "a" without waiting for each, and returns what the stream then is.
-func (o owner) writeAll(stream jetstream.Stream, all []messages) *jetstream.StreamInfo {
-	o.Helper()
-	for _, m := range all {
-		for range m.count {
-			o.must(o.js.PublishAsync("a.job", []byte(strings.Repeat("u", m.bytes)), jetstream.WithStallWait(time.Minute)))
-		}
-	}
-	<-o.js.PublishAsyncComplete()
-	info, err := stream.Info(o.Context())
-	o.must(info, err)
-	return info
-}
-
-// wantUnreadKept fills a stream nearly to its max_bytes, with a replica on each node. Through each node, a load that fits must then
-// run, and one that would push out an unread message must not.
-func wantUnreadKept(t *testing.T, nodes []*usersNATS, read, unread []messages, login func(*runplan.Spec)) {
-	const free, payload = 200_000, 10_000
-	o := owner{t, nodes[0].jetStream()}
-	stream, err := o.js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "a", Subjects: []string{"a.>"}, Replicas: len(nodes)})
-	o.must(stream, err)
-	readPart, full := o.writeAll(stream, read).State, o.writeAll(stream, unread)
-	firstUnread := readPart.LastSeq + 1
-	full.Config.MaxBytes = int64(full.State.Bytes) + free
-	o.must(o.js.UpdateStream(t.Context(), full.Config))
-	o.must(stream.CreateConsumer(t.Context(), jetstream.ConsumerConfig{
-		Durable: "billing", DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: firstUnread,
-	}))
-	c := coreNATS
-	c.Payload = payload
-	load := func(total int64) func(*runplan.Spec) {
-		return func(spec *runplan.Spec) { loadOf("a.in", total)(spec); login(spec) }
-	}
-	for _, node := range nodes {
-		node.run(c, load(5))
-	}
-	for _, node := range nodes {
-		r, err := node.try(c, load(int64(readPart.Bytes+2*free)/payload))
-		if wantNoRoom(t, r, err, "stream a (max_bytes)"); !o.has("a", firstUnread) {
-			t.Error("an unread message is gone")
-		}
-	}
-}
-
-// The sizes of some messages were taken for typical, so that a load pushed out unread ones that were larger.
-func TestLoadLeavesUnreadMessagesOfUnevenSize(t *testing.T) {
+// Each of these loads was valid, and destroyed messages that no consumer was waiting for.
+func TestLoadLeavesMessagesWhoeverHasReadThem(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
-	const mayNotScan = `publish {deny: "$JS.API.CONSUMER.CREATE.>"}`
+	type config = jetstream.StreamConfig
+	s := startNATS(t, "")
 	for name, tt := range map[string]struct {
-		rights       string
-		read, unread []messages
+		config  config
+		written int
+		reader  func(o owner, name string)
+		twin    string
 	}{
-		"the last unread are large": {"", []messages{{21_000, 1}}, []messages{{20_000, 1}, {100, 100e3}}},
-		"the first read are large":  {"", []messages{{10, 100e3}, {80_000, 1}}, []messages{{81_000, 100}}},
-		"sizes may not be read":     {mayNotScan, []messages{{900, 1}}, []messages{{100, 100e3}}},
+		"filtered": {config{MaxMsgs: 1000}, 500, func(o owner, name string) { o.reader(name, name+".mail", 0) }, "max_msgs=1000 --system-set storage=file"},
+		"alone":    {config{MaxMsgs: 1000, Storage: jetstream.MemoryStorage}, 600, nil, "max_msgs=1000 --system-set storage=memory"},
+		"read":     {config{MaxBytes: 100e3}, 100, func(o owner, name string) { o.reader(name, "", 100) }, "max_bytes=100000 --system-set storage=file"},
+		"value":    {config{MaxMsgsPerSubject: 1}, 1, nil, "max_msgs_per_subject=1 --system-set storage=file"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			wantUnreadKept(t, []*usersNATS{startWithRights(t, tt.rights)}, tt.read, tt.unread, asBench)
+			o := owner{t, s.jetStream()}
+			o.stream(name, tt.config)
+			if o.write(name+".in", tt.written, 100); tt.reader != nil {
+				tt.reader(o, name)
+			}
+			hint := "leave out --stream, and measure its twin with --system-set " + tt.twin + " --system-set replicas=1"
+			_, err := s.try(jetStreamCase, loadOf(name+".in", 2000))
+			systemtest.WantUsageError(t, err, "push out messages of others", hint)
+			_, err = s.try(coreNATS, loadOf(name+".in", 2000))
+			if systemtest.WantUsageError(t, err, "push out messages of others", "leave out --stream"); !o.has(name, 1) {
+				t.Error("a message is gone")
+			}
+			twin := jetStreamCase
+			twin.SystemSet, twin.NoSubscribers = map[string]string{}, true
+			for setting := range strings.SplitSeq(tt.twin, " --system-set ") {
+				name, value, _ := strings.Cut(setting, "=")
+				twin.SystemSet[name] = value
+			}
+			s.run(twin, loadOf("", 2000))
 		})
 	}
 }
 
-func TestClusterKeepsUnreadMessagesOfUnevenSize(t *testing.T) {
-	racetest.Only(t, racetest.Inhabited)
-	for name, tt := range map[string]struct{ read, unread []messages }{
-		"the last unread are large": {[]messages{{21_000, 1}}, []messages{{20_000, 1}, {100, 100e3}}},
-		"the first read are large":  {[]messages{{10, 100e3}, {20_000, 1}}, []messages{{21_000, 100}}},
+func TestLoadThatFitsRunsBesideAnyFeature(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	s := startNATS(t, "")
+	o := owner{t, s.jetStream()}
+	o.stream("a", jetstream.StreamConfig{MaxMsgs: 1000, AllowMsgTTL: true, AllowRollup: true})
+	o.write("a.job", 100, 10)
+	o.giveUp("a", 10, 2)
+	r, err := s.try(jetStreamCase, loadOf("a.in", 700))
+	if systemtest.WantOutcome(t, r, err, systemtest.Complete); !o.has("a", 1) {
+		t.Error("a message is gone")
+	}
+}
+
+// The consumer is idle, so that the messages of the bench wait for it, also those of the run before.
+func TestStreamOfTheBenchStaysUsable(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	s := startNATS(t, "")
+	for name, c := range map[string]jetstream.StreamConfig{
+		"messages": {MaxMsgs: 1000}, "bytes": {MaxBytes: 300e3, MaxMsgs: 5000}, "subject": {MaxMsgsPerSubject: 1000},
 	} {
 		t.Run(name, func(t *testing.T) {
-			wantUnreadKept(t, startNATSCluster(t), tt.read, tt.unread, func(*runplan.Spec) {})
+			o := owner{t, s.jetStream()}
+			o.stream(name, c)
+			o.reader(name, "", 0)
+			o.stream(name+"-mirror", jetstream.StreamConfig{MaxMsgs: 1000, Mirror: &jetstream.StreamSource{Name: name}})
+			flood := workload.Case{System: workload.SystemJetStream, Load: workload.LoadFlood, Batch: 16, NoSubscribers: true}
+			s.run(jetStreamCase, loadOf(name+".in", 1500))
+			s.run(workload.Case{System: workload.SystemJetStream, Rate: 200, Churn: 20}, loadOf(name+".in", 100))
+			s.run(flood, loadOf(name+".in", 16_000))
+			s.run(jetStreamCase, loadOf(name+".in", 1500))
+			o.write(name+".in", 1, 100)
+			_, err := s.try(jetStreamCase, loadOf(name+".in", 1500))
+			systemtest.WantUsageError(t, err, "push out messages of others", "leave out --stream")
 		})
+	}
+}
+
+// The subscribers of the run do not get that message.
+func TestLateMessageOnAnotherSubjectStopsTheLoad(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	s := startNATS(t, "")
+	o, c := owner{t, s.jetStream()}, jetStreamCase
+	o.stream("a", jetstream.StreamConfig{MaxMsgs: 1000})
+	c.Rate = 1000
+	written := sync.OnceValue(func() uint64 {
+		ack, err := o.js.Publish(t.Context(), "a.job", []byte("rice"))
+		o.must(ack, err)
+		return ack.Sequence
+	})
+	r, err := s.try(c, func(spec *runplan.Spec) {
+		loadOf("a.in", 10_000)(spec)
+		spec.Progress = func(runplan.Progress) {
+			if o.has("a", 1500) {
+				written()
+			}
+		}
+	})
+	if systemtest.WantOutcome(t, r, err, systemtest.Stopped); !o.has("a", written()) {
+		t.Error("the message is gone")
+	}
+}
+
+// Even --check drained an offline push consumer without acks.
+func TestNothingSubscribesToTheSubjectOfAConsumer(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	s := startNATS(t, "")
+	o := owner{t, s.jetStream()}
+	o.stream("a", jetstream.StreamConfig{})
+	o.write("a.job", 200, 10)
+	var consumers []jetstream.PushConsumer
+	for _, subject := range []string{"mail", "latency"} {
+		c, err := o.js.CreatePushConsumer(t.Context(), "a", jetstream.ConsumerConfig{Durable: subject, DeliverSubject: subject, AckPolicy: jetstream.AckNonePolicy})
+		o.must(c, err)
+		consumers = append(consumers, c)
+	}
+	farEnd := func(spec *runplan.Spec) { loadOf("in", 20)(spec); spec.Path = &runplan.Path{Stream: "mail"} }
+	for _, c := range []workload.Case{coreNATS, jetStreamCase} {
+		for _, aim := range []func(*runplan.Spec){loadOf("mail", 20), farEnd} {
+			_, err := s.try(c, aim)
+			for _, err := range []error{err, systemtest.Check(t, s.addr, "", c, aim)} {
+				systemtest.WantUsageError(t, err, "its consumer mail delivers to mail", "leave out --stream")
+			}
+		}
+		s.run(c, loadOf("", 20))
+	}
+	for _, c := range consumers {
+		info, err := c.Info(t.Context())
+		if o.must(info, err); info.NumPending != 200 {
+			t.Errorf("%d messages wait for the consumer %s, want 200", info.NumPending, info.Name)
+		}
 	}
 }
 
@@ -265,25 +327,6 @@ func TestPathLeavesWaitingJobs(t *testing.T) {
 	}
 }
 
-// The consumer is idle, so that the messages of the bench wait for it, also those of the run before.
-func TestReadMessagesGoByRetention(t *testing.T) {
-	racetest.Heavy(t)
-	t.Parallel()
-	s := startNATS(t, "")
-	o := owner{t, s.jetStream()}
-	for name, c := range map[string]jetstream.StreamConfig{
-		"messages": {MaxMsgs: 1000}, "bytes": {MaxBytes: 300e3, MaxMsgs: 5000}, "subject": {MaxMsgsPerSubject: 1000},
-	} {
-		o.stream(name, c)
-		o.write(name+".in", 70, 100)
-		o.reader(name, "", 70)
-		if r := s.run(jetStreamCase, loadOf(name+".in", 1500)); !strings.Contains(fmt.Sprint(r.Warnings), "70 old messages") {
-			t.Errorf("%s: warnings %q, want 70 old messages", name, r.Warnings)
-		}
-		s.run(jetStreamCase, loadOf(name+".in", 50))
-	}
-}
-
 // giveUp adds a consumer that refuses the first messages as often as it may.
 func (o owner) giveUp(stream string, n, maxDeliver int) {
 	o.Helper()
@@ -309,8 +352,8 @@ func (o owner) fullQueue(origin string, room uint64) {
 	o.awaitCopy(origin+"-queue", room)
 }
 
-// Each of these loads has destroyed unread messages, because the position of a reader or the size of a copy was computed.
-func TestLoadLeavesWhatIsNotProvedToBeRead(t *testing.T) {
+// Each of these loads has destroyed messages that only seemed to be read, or whose copies were larger than they.
+func TestLoadLeavesWhatSeemsToBeRead(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
 	type config = jetstream.StreamConfig
@@ -355,87 +398,36 @@ func TestLoadLeavesWhatIsNotProvedToBeRead(t *testing.T) {
 	}
 }
 
-// A stream in use nearly always has a few unread messages at its end. Only their size is no room.
-func TestLoadReplacesReadMessagesOfAFullStream(t *testing.T) {
-	racetest.Heavy(t)
-	t.Parallel()
-	s := startNATS(t, "")
-	o := owner{t, s.jetStream()}
-	o.stream("a", jetstream.StreamConfig{MaxBytes: 1e6})
-	o.write("a.job", 110, 10e3)
-	o.stream("mirror", jetstream.StreamConfig{Mirror: &jetstream.StreamSource{Name: "a"}})
-	o.stream("source", jetstream.StreamConfig{Sources: []*jetstream.StreamSource{{Name: "a"}}})
-	o.awaitCopy("mirror", 110)
-	o.awaitCopy("source", 99)
-	o.reader("a", "", 96)
-	if s.run(jetStreamCase, loadOf("a.in", 1000)); o.has("a", 12) || !o.has("a", 108) {
-		t.Errorf("the first read message is there: %v, the first unread one: %v; want only that", o.has("a", 12), o.has("a", 108))
-	}
-}
-
-func TestSurveyCountsDroppedMessages(t *testing.T) {
+func TestSurveyTellsOfAStreamThatHasBecomeFull(t *testing.T) {
 	t.Parallel()
 	type config = jetstream.StreamConfig
-	type counts struct{ Read, Unread, Unproved, Refused int64 }
 	s := startNATS(t, "")
 	o := owner{t, s.jetStream()}
-	reads := func(n int) func(string) { return func(name string) { o.reader(name, "", n) } }
-	takes := func(name string, n int, ack bool) {
-		c, err := o.js.Consumer(t.Context(), name, "billing")
-		o.must(c, err)
-		for range n {
-			m, err := c.Next()
-			if o.must(m, err); ack {
-				o.must(m, m.DoubleAck(t.Context()))
-			}
-		}
-	}
 	for name, tt := range map[string]struct {
-		config         config
-		before, during func(name string)
-		want           counts
+		config config
+		want   []driver.Overflow
 	}{
-		"limits":  {config: config{MaxMsgs: 50}, before: reads(10), want: counts{Read: 10, Unread: 15}},
-		"bytes":   {config: config{MaxBytes: 50 * int64(30+len("bytes.job")+10)}, before: reads(10), want: counts{Read: 10, Unread: 15}},
-		"subject": {config: config{MaxMsgsPerSubject: 50}, before: reads(10), want: counts{Read: 10, Unread: 15}},
-		"work":    {config: config{MaxMsgs: 50, Retention: jetstream.WorkQueuePolicy}, want: counts{Unread: 25}},
-		"roomy":   {config: config{MaxMsgs: 80}, before: reads(10)},
-		"new":     {config: config{MaxMsgs: 75, Discard: jetstream.DiscardNew}, want: counts{Refused: 1}},
-		"slow":    {config{MaxMsgs: 50}, reads(10), func(name string) { takes(name, 5, true) }, counts{Read: 10, Unread: 10}},
-		"fast":    {config{MaxMsgs: 50}, reads(10), func(name string) { takes(name, 20, true) }, counts{Read: 10}},
-		"held":    {config: config{MaxMsgs: 50}, before: func(name string) { reads(10)(name); takes(name, 30, false) }, want: counts{Read: 10, Unproved: 15}},
-		"refused": {config: config{MaxMsgs: 50}, before: func(name string) { o.giveUp(name, 40, 2) }, want: counts{Unproved: 25}},
-		"copied":  {config: config{MaxMsgs: 64}, before: func(name string) { o.fullQueue(name, 10) }, want: counts{Read: 10, Unread: 1}},
-		"purged": {config{MaxMsgs: 80, MaxBytes: 10e3}, reads(10), func(name string) {
-			o.must(o.js.Conn().Request("$JS.API.STREAM.PURGE."+name, nil, time.Minute))
-		}, counts{}},
+		"limits":  {config{MaxMsgs: 50}, []driver.Overflow{driver.DropsOld}},
+		"bytes":   {config{MaxBytes: 50 * int64(30+len("bytes.job")+10)}, []driver.Overflow{driver.DropsOld}},
+		"subject": {config{MaxMsgsPerSubject: 50}, []driver.Overflow{driver.DropsOld}},
+		"work":    {config{MaxMsgs: 50, Retention: jetstream.WorkQueuePolicy}, []driver.Overflow{driver.DropsOld}},
+		"new":     {config{MaxMsgs: 75, Discard: jetstream.DiscardNew}, []driver.Overflow{driver.RefusesWrites}},
+		"roomy":   {config{MaxMsgs: 80}, nil},
 	} {
 		o.stream(name, tt.config)
-		if o.write(name+".job", 40, 10); tt.before != nil {
-			tt.before(name)
-		}
+		o.write(name+".job", 40, 10)
 		d, trial := jetStreamTrial(t, jetStreamCase)
 		survey, err := d.(driver.Surveyor).Survey(t.Context(), trial, &driver.Server{Addr: s.addr, Streams: []string{name + ".job"}, StreamsNamed: true})
 		o.must(survey, err)
 		defer survey.Close()
-		if o.must(survey.Look(t.Context())); tt.during != nil {
-			tt.during(name)
-		}
+		o.must(survey.Look(t.Context()))
 		o.write(name+".job", 35, 10)
 		look, err := survey.Look(t.Context())
 		o.must(look, err)
-		var got counts
+		var got []driver.Overflow
 		for _, room := range look.Rooms {
-			switch {
-			case !strings.HasPrefix(room.Name, "stream "+name+" "):
-			case room.WhenFull == driver.RefusesWrites:
-				got.Refused += room.Overflowed
-			case room.WhenFull == driver.DropsRead:
-				got.Read += room.Overflowed
-			case room.Unseen != "":
-				got.Unproved += room.Overflowed
-			default:
-				got.Unread += room.Overflowed
+			if room.Overflowed > 0 {
+				got = append(got, room.WhenFull)
 			}
 		}
 		if diff := cmp.Diff(tt.want, got); diff != "" {
@@ -518,7 +510,7 @@ func TestSurveyNeedsNoMoreRights(t *testing.T) {
 	o.stream("a", jetstream.StreamConfig{MaxMsgs: 500})
 	o.reader("a", "", 0)
 	warnings := fmt.Sprint(s.run(jetStreamCase, loadOf("a.in", 20)).Warnings)
-	for _, want := range []string{"may not list its consumers", "may not list the streams", "may not publish to $JS.API.INFO"} {
+	for _, want := range []string{"may not list the streams", "may not publish to $JS.API.INFO"} {
 		if !strings.Contains(warnings, want) {
 			t.Errorf("warnings %s: want %q", warnings, want)
 		}

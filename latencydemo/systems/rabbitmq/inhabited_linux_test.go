@@ -96,21 +96,25 @@ func testFarQueues(t *testing.T, m managed) {
 		rights     []rights
 		refusal    string
 	}{
-		"classic":      {nil, false, 20, all, ""},
+		"classic":      {nil, false, 20, all[1:2], ""},
+		"any-policy":   {nil, false, 20, []rights{overAMQP, noConfigure}, "cannot tell how much room"},
+		"empty":        {nil, false, 0, all, ""},
 		"quorum":       {quorum, false, 20, all, "delivery limit"},
 		"by-default":   {amqp.Table{"x-queue-type": "quorum"}, false, 20, all[:1], "delivery limit"},
 		"empty-quorum": {quorum, false, 0, all, ""},
 		"one-delivery": {amqp.Table{"x-queue-type": "quorum", "x-delivery-limit": 0}, false, 0, all[:2], "limit of 0"},
 		"auto-delete":  {nil, true, 20, all[:2], "auto-delete"},
-		"stream":       {amqp.Table{"x-queue-type": "stream"}, false, 20, all, ""},
+		"stream":       {amqp.Table{"x-queue-type": "stream"}, false, 20, all[1:2], ""},
+		"empty-stream": {amqp.Table{"x-queue-type": "stream", "x-max-length-bytes": 2_000_000}, false, 0, all, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := m.owner(t)
 			o.queue(name, tt.autoDelete, tt.args, tt.orders)
+			o.await("queues/%2F/"+name, "effective_policy_definition")
 			for _, r := range tt.rights {
 				o.wantRun(r, "amq.direct/"+name, name, tt.refusal)
 			}
-			if name != "stream" { // from which nothing can be taken
+			if !strings.HasSuffix(name, "stream") { // from which nothing can be taken
 				o.wantStock(name, stock{Orders: int64(tt.orders)})
 			}
 		})

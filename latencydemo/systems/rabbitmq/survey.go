@@ -7,8 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	amqp "github.com/rabbitmq/amqp091-go"
-
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
 )
@@ -25,6 +23,7 @@ type survey struct {
 	doubts  []string
 	reached map[string]*reachedQueue // by name
 	limited []*reachedQueue
+	unknown []driver.Room // the queues into which no load can be shown to fit
 	nodes   nodeWatch
 	blocked atomic.Bool // the server has blocked a publisher of this process
 }
@@ -91,14 +90,14 @@ func (v *survey) Look(ctx context.Context) (driver.Look, error) {
 		return look, err
 	}
 	for _, q := range v.limited {
-		if q.unseen != "" && q.Type != amqp.QueueTypeStream { // watch has named a stream
+		if q.unseen != "" {
 			v.doubt("the load overfills queue %s, whose length is unknown, because %s", q.name, q.unseen)
 		}
 		if q.dormant = q.dormant && q.now.Messages <= q.first.Messages; !q.dormant {
 			look.Rooms = append(look.Rooms, q.rooms(&v.trial.Case)...)
 		}
 	}
-	look.Doubts = append(look.Doubts, v.doubts...)
+	look.Rooms, look.Doubts = append(look.Rooms, v.unknown...), append(look.Doubts, v.doubts...)
 	return look, nil
 }
 

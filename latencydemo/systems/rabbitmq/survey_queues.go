@@ -3,6 +3,7 @@ package rabbitmq
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -95,32 +96,82 @@ func (v *survey) findQueues(ctx context.Context) error {
 	}
 	for _, q := range queues {
 		q.first = q.now
-		v.noteUnknownSettings(q)
+		if err := v.awaitPolicy(ctx, q); err != nil {
+			return err
+		}
+		v.noteUnknownSettings(ctx, q)
 		for _, text := range q.expiryDoubt() {
 			v.doubt("%s", text)
 		}
 		if err := v.weighFirst(ctx, q); err != nil {
 			return err
 		}
-		if q.isLimited() {
+		if q.isLimited() && q.Type != amqp.QueueTypeStream {
 			v.watch(q)
 		}
 	}
 	return nil
 }
 
-func (v *survey) noteUnknownSettings(q *reachedQueue) {
+// awaitPolicy waits for the first statistics of a new queue that may hold messages, because only they have its policy.
+func (v *survey) awaitPolicy(ctx context.Context, q *reachedQueue) (err error) {
+	if v.management == nil || q.own || q.first.Messages == 0 && q.Type != amqp.QueueTypeStream {
+		return nil
+	}
+	for renewed := time.Now().Add(statisticsAge + time.Second); err == nil && q.untold == nil && q.Policy == nil && time.Now().Before(renewed); {
+		time.Sleep(statisticsAge / 50)
+		q.declaration, err = v.conn.describe(ctx, v.management, kindQueue, q.name)
+	}
+	return err
+}
+
+// noteUnknownSettings refuses a load that is sure to reach messages of others in a queue whose room is unknown. Without such
+// messages, what it cannot tell is a doubt.
+func (v *survey) noteUnknownSettings(ctx context.Context, q *reachedQueue) {
+	_, inBytes := q.limit(maxLengthBytes)
+	unknown := q.untold
 	switch {
 	case q.own:
+		return
 	case q.subscribed && q.Type == "":
 		v.doubt("queue %s is auto-delete, or limits its length or the deliveries of a message, because %v", q.name, q.untold)
 	case q.subscribed && q.untold != nil && q.Type == amqp.QueueTypeClassic:
 		v.doubt("queue %s is auto-delete, or limits its length, because %v", q.name, q.untold)
 	case q.untold != nil:
 		v.doubt("the load overfills queue %s, because %v", q.name, q.untold)
+	case q.Type == amqp.QueueTypeStream && inBytes:
+		unknown = errStreamSize
+		v.doubt("the load pushes what others write out of stream %s, because %v", q.name, unknown)
 	case q.Policy == nil:
-		v.doubt("a policy limits the length of queue %s, because %v", q.name, v.whyNoStatistics())
+		unknown = v.whyNoStatistics()
+		v.doubt("a policy limits the length of queue %s, because %v", q.name, unknown)
 	}
+	if unknown != nil && q.surely && v.holdsOthers(ctx, q) {
+		hint := q.wayOut()
+		if v.management == nil && !errors.Is(unknown, errStreamSize) {
+			hint += "; or add --broker-admin"
+		}
+		v.unknown = append(v.unknown, driver.Room{Name: "queue " + q.name, WhenFull: driver.DropsOld, Unknown: unknown.Error(), Hint: hint})
+	}
+}
+
+// wayOut names the settings that give a queue of the bench the type and the limits of q, if it can have them.
+func (q *reachedQueue) wayOut() string {
+	const elsewhere = "use a path that does not reach the queue"
+	var limits []string
+	for _, name := range []string{maxLength, maxLengthBytes} {
+		if n, given := q.limit(name); given {
+			limits = append(limits, fmt.Sprintf("x-%s=%d", name, n))
+		}
+	}
+	if len(limits) == 0 || q.own || q.Type != amqp.QueueTypeClassic && q.Type != amqp.QueueTypeQuorum {
+		return elsewhere
+	}
+	if overflow, given := q.value("overflow"); given {
+		limits = append(limits, amqp.QueueOverflowArg+"="+overflow)
+	}
+	return fmt.Sprintf("%s, or leave out --stream and --sub-stream, and measure its twin with --system-set %s=%s --system-set %s=%s",
+		elsewhere, queueType, q.Type, queueArguments, strings.Join(limits, ","))
 }
 
 func (v *survey) whyNoStatistics() error {
@@ -130,23 +181,14 @@ func (v *survey) whyNoStatistics() error {
 	return errNoStatistics
 }
 
-const readersOfStream = "AMQP tells neither how full a stream is nor how far it has been read"
+var errStreamSize = errors.New("AMQP does not tell how full a stream is")
 
-// watch adds a queue with a limit to v.limited, if the load can be held to that.
+// watch adds a queue with a limit to v.limited.
 func (v *survey) watch(q *reachedQueue) {
 	const fewMessages = 100
 	nearlyFull := func(r driver.Room) bool { return float64(r.Free) < fewMessages*r.PerMessage }
-	switch _, inBytes := q.limit(maxLengthBytes); {
-	case q.Type == amqp.QueueTypeStream:
-		if inBytes {
-			v.doubt("the retention of stream %s removes unread messages for the load, because %s", q.name, readersOfStream)
-		}
-		if !inBytes || !q.surely {
-			return
-		}
-	case !q.surely && slices.ContainsFunc(q.rooms(&v.trial.Case), nearlyFull):
+	if q.dormant = !q.surely && slices.ContainsFunc(q.rooms(&v.trial.Case), nearlyFull); q.dormant {
 		v.doubt("the load reaches queue %s, which is nearly full, because that depends on what the middle does with a message", q.name)
-		q.dormant = true
 	}
 	v.limited = append(v.limited, q)
 }
@@ -185,7 +227,7 @@ func (v *survey) countMessages(ctx context.Context, queues []*reachedQueue) (err
 
 func (v *survey) count(ctx context.Context, q *reachedQueue) (driver.Told[amqp.Queue], error) {
 	if q.Type == amqp.QueueTypeStream {
-		return driver.Unknown[amqp.Queue](readersOfStream), nil
+		return driver.Unknown[amqp.Queue](errStreamSize.Error()), nil
 	}
 	now, err := v.conn.lookUp(ctx, route{key: q.name})
 	switch {
@@ -206,15 +248,13 @@ func (q *reachedQueue) rooms(c *driver.Case) (rooms []driver.Room) {
 		}
 		r := driver.Room{
 			Name: fmt.Sprintf("queue %s (%s)", q.name, limit), WhenFull: driver.DropsUnread,
-			Hint: "raise that limit, or use a path that does not reach the queue",
+			Hint: q.wayOut(),
 			Unit: unit, Size: most, Free: max(0, most-used.most), PerMessage: q.share * float64(each), Age: q.age,
 			MostPerMessage: q.share * float64(largest),
 			Frees:          q.isRead() || !q.surely, Lasting: !q.isRead() && q.surely,
 			FreedByDelivery: q.subscribed && q.isRead(), Unseen: cmp.Or(q.unseen, unseen),
 		}
-		if q.Type == amqp.QueueTypeStream {
-			r.Free, r.Hint = 0, "use a path that does not reach the stream"
-		} else if unseen != "" {
+		if unseen != "" {
 			r.Free = 0
 		}
 		if q.rejects() {

@@ -165,28 +165,38 @@ func meanwhile(act func()) func(*runplan.Spec) {
 func TestHarmIsTheFirstReason(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
-	for name, harm := range map[string]func(context.Context, *redis.Client) (lost int64){
-		"evicted": func(ctx context.Context, c *redis.Client) int64 {
-			c.Set(ctx, "cached", strings.Repeat("x", 6<<20), time.Hour)
-			c.ConfigSet(ctx, "maxmemory", "6mb")
-			return 1
-		},
-		"trimmed unread": func(ctx context.Context, c *redis.Client) int64 {
-			return c.XTrimMinID(ctx, "orders", c.XRangeN(ctx, "orders", "-", "+", 2).Val()[1].ID).Val()
-		},
-		"trimmed pending": func(ctx context.Context, c *redis.Client) int64 {
-			c.XReadGroup(ctx, &redis.XReadGroupArgs{Group: "billing", Consumer: "a", Streams: []string{"orders", ">"}, Count: 1})
-			return c.XTrimMinID(ctx, "orders", c.XRangeN(ctx, "orders", "-", "+", 2).Val()[1].ID).Val()
-		},
-	} {
-		s := startRedis(t, "maxmemory 64mb\nmaxmemory-policy volatile-lru")
-		admin, want := redisAdmin(t, s), finding.Finding{Code: finding.CodeHarmed}
-		addOrders(t, admin)
-		r := runStreams(t, s, workload.Case{Rate: 500}, systemtest.WithStream("orders"), meanwhile(func() { want.Counts.N = harm(t.Context(), admin) }))
-		first := append(r.Findings.Reasons(), finding.Finding{})[0]
-		if diff := cmp.Diff(want, finding.Finding{Code: first.Code, Counts: first.Counts}); diff != "" {
-			t.Errorf("%s: reasons %q (-want +got):\n%s", name, r.Reasons, diff)
-		}
+	s := startRedis(t, "maxmemory 64mb\nmaxmemory-policy volatile-lru")
+	admin, want := redisAdmin(t, s), finding.Finding{Code: finding.CodeHarmed}
+	r := runStreams(t, s, workload.Case{Rate: 500}, meanwhile(func() {
+		admin.Set(t.Context(), "cached", strings.Repeat("x", 6<<20), time.Hour)
+		admin.ConfigSet(t.Context(), "maxmemory", "6mb")
+		want.Counts.N = 1
+	}))
+	first := append(r.Findings.Reasons(), finding.Finding{})[0]
+	if diff := cmp.Diff(want, finding.Finding{Code: first.Code, Counts: first.Counts}); diff != "" {
+		t.Errorf("reasons %q (-want +got):\n%s", r.Reasons, diff)
+	}
+}
+
+// The load lengthened a stream whose worker had caught up, so that the MAXLEN of its writer trimmed what the worker had yet to read.
+func TestStreamWithEntriesOfOthersIsRefused(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	s := startRedis(t, "")
+	admin := redisAdmin(t, s)
+	addOrders(t, admin)
+	for range 2 { // the entries of the bench keep no run away
+		trialtest.MustBeComplete(t, runStreams(t, s, workload.Case{}, systemtest.WithStream("orders")))
+	}
+	must(t, addEntry(t.Context(), admin, "orders"))
+	must(t, admin.XGroupSetID(t.Context(), "orders", "billing", "$").Err())
+	before := admin.XLen(t.Context(), "orders").Val()
+	_, err := tryStreams(t, s, workload.Case{Rate: 1000}, systemtest.WithStream("orders"))
+	systemtest.WantUsageError(t, err, "only its writers know their MAXLEN", "leave out --stream, and measure its twin with --system-set maxlen=N")
+	_, err = tryStreams(t, s, workload.Case{}, systemtest.WithStream("in"), func(spec *runplan.Spec) { spec.Path = &runplan.Path{Stream: "orders"} })
+	systemtest.WantUsageError(t, err, "only its writers know their MAXLEN", "give the path streams of its own")
+	if diff := cmp.Diff(before, admin.XLen(t.Context(), "orders").Val()); diff != "" {
+		t.Errorf("entries (-before +after):\n%s", diff)
 	}
 }
 

@@ -2,9 +2,7 @@ package redis
 
 import (
 	"context"
-	"fmt"
 	"math"
-	"slices"
 
 	"github.com/redis/go-redis/v9"
 
@@ -39,27 +37,19 @@ func (streams) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	if err != nil {
 		return nil, err
 	}
-	users, err := usersStreams(ctx, t, s)
+	users := phrase.Each(s.Own().Of(kindGroups), func(o remains.Object) string { return o.Within })
+	if t.Set[factAccess] != "" {
+		users = s.Streams
+	}
+	rooms, err := roomsOfStreams(ctx, t, s, users)
 	if err != nil {
 		return nil, err
 	}
-	load := memoryLoad(t, o, users)
+	load := memoryLoad(t, o, len(users) > 0)
 	var fileBytes float64
 	if t.Set[setAppendOnly] == "yes" || t.Assumed(setAppendOnly) {
 		const commandBytes, deliveryBytes = 100, 400 // the file also gets an XCLAIM and an XACK for each delivery
 		fileBytes = float64(t.Case.MessageBytes() + commandBytes + t.Case.Fanout*deliveryBytes)
-	}
-	watchStreams := func(ctx context.Context, c *redis.Client, look *driver.Look) error {
-		if t.Set[factAccess] == writeOnly {
-			look.Doubts = append(look.Doubts, fmt.Sprintf(
-				"a MAXLEN of your writers trims unread entries of %s, because the user may not read that stream", s.Streams[0]))
-		}
-		for _, u := range users {
-			if err := u.addRoom(ctx, c, s, look); err != nil {
-				return err
-			}
-		}
-		return nil
 	}
 	return clients.SurveyEach(t, s, func(node *driver.Server) driver.Survey {
 		v := &survey{questioner: questioner{server: node, dial: dialDatabase}, load: load, payload: entryBytes(&t.Case), fileBytes: fileBytes}
@@ -77,13 +67,16 @@ func (streams) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 		ofReaders, _ := limitIn(conf[limitKey], "normal")
 		v.more = func(ctx context.Context, c *redis.Client, look *driver.Look) error {
 			if ofReaders.lowest() > 0 && len(users) > 0 {
-				look.Doubt("the server cuts off a reader of "+users[0].key+" that asks for many entries at once",
+				look.Doubt("the server cuts off a reader of "+users[0]+" that asks for many entries at once",
 					limitKey+" limits normal clients, and only they know their COUNT")
 			}
-			if err := listeners.addRoom(ctx, c, look); err != nil || node != s { // the others have copies of the same streams
-				return err
+			if node == s { // the others have copies of the same streams
+				look.Rooms = append(look.Rooms, rooms...)
 			}
-			return watchStreams(ctx, c, look)
+			if t.Set[factAccess] == writeOnly {
+				look.Doubt("a MAXLEN trims what others write to "+s.Streams[0]+" during the run", "the user may not read that stream")
+			}
+			return listeners.addRoom(ctx, c, look)
 		}
 		return v
 	}), nil
@@ -108,17 +101,17 @@ func bufferLoad(c *driver.Case, o streamsOptions) driver.Room {
 }
 
 // memoryLoad returns how the trial takes the server's memory.
-func memoryLoad(t *driver.Trial, o streamsOptions, users []usersStream) driver.Room {
+func memoryLoad(t *driver.Trial, o streamsOptions, ofUser bool) driver.Room {
 	c, copies := &t.Case, 1+workload.RepliesPerMessage(&t.Case)
 	if free := freeBytesOf(t); free > 0 && o.prefetch > prefetchWithin(c, free) {
 		copies += c.Fanout
 	}
 	load := driver.Room{
 		PerMessage: entryBytes(c) * float64(copies), Hint: moreMemoryHint,
-		Frees: (o.kept > 0 || o.maxLen > 0) && t.End != driver.FarEnd, Lasting: len(users) > 0 || t.End != driver.BothEnds,
+		Frees: (o.kept > 0 || o.maxLen > 0) && t.End != driver.FarEnd, Lasting: ofUser || t.End != driver.BothEnds,
 	}
-	if len(users) > 0 {
-		load.Frees = slices.ContainsFunc(users, usersStream.isTrimmed)
+	if ofUser {
+		load.Frees = t.End != driver.BothEnds // the middle may trim it
 		if t.End == driver.BothEnds {
 			load.Hint = "leave --stream out, so that the bench can trim a stream of its own"
 		}
@@ -126,108 +119,44 @@ func memoryLoad(t *driver.Trial, o streamsOptions, users []usersStream) driver.R
 	return load
 }
 
-// usersStream is a stream of the user's, as it was before the load.
-type usersStream struct {
-	key    string
-	first  entryID
-	end    streamEnd
-	gone   driver.Told[int64] // entries that had been trimmed
-	unread bool               // a group of others had entries to read or to acknowledge
-}
-
-// goneFrom counts the entries that have left a stream, which Redis does since version 7.
-func goneFrom(info *redis.XInfoStream) driver.Told[int64] {
-	if info.MaxDeletedEntryID == "" {
-		return driver.Unknown[int64]("the server does not count them")
-	}
-	return driver.Known(max(0, info.EntriesAdded-info.Length))
-}
-
-// isTrimmed reports whether its owners are known to trim it.
-func (u usersStream) isTrimmed() bool {
-	gone, known := u.gone.Get()
-	return known && gone > 0
-}
-
-func usersStreams(ctx context.Context, t *driver.Trial, s *driver.Server) (users []usersStream, err error) {
-	keys := phrase.Each(s.Own().Of(kindGroups), func(o remains.Object) string { return o.Within })
-	if t.Set[factAccess] == readOnly {
-		keys = s.Streams
-	}
+// roomsOfStreams returns a room for each stream of the user's that holds entries of others. Its limit is an argument of its writers'
+// commands, so the server cannot tell it.
+func roomsOfStreams(ctx context.Context, t *driver.Trial, s *driver.Server, keys []string) (rooms []driver.Room, err error) {
 	if len(keys) == 0 {
 		return nil, nil
 	}
-	err = inDatabase(ctx, s, func(c *redis.Client) error {
+	const yes = 1
+	anyRun := &driver.Server{IsOwnPayload: func(payload []byte) bool { return clients.FromBench(s, payload) }}
+	err = inDatabase(ctx, s, func(c *redis.Client) (err error) {
 		for _, key := range keys {
-			info, err := c.XInfoStream(ctx, key).Result()
-			if isNoKey(err) {
-				continue
-			} else if err != nil {
-				return keyError("look up", key, err)
-			}
-			u := usersStream{key: key, first: parseID(info.FirstEntry.ID), end: endOf(info), gone: goneFrom(info)}
-			groups, err := groupsOfOthers(ctx, c, s, u.key)
-			u.unread = err != nil || slices.ContainsFunc(groups, func(g redis.XInfoGroup) bool {
-				return g.Pending > 0 || parseID(g.LastDeliveredID).compare(u.end.last) < 0
+			told := s.BeforeClients("others in "+key, func() driver.Told[int64] {
+				ctx, cancel := context.WithTimeout(ctx, clients.TimeToRead)
+				defer cancel()
+				var others bool
+				switch _, others, err = leadingOwnEntries(ctx, c, anyRun, key, "+", math.MaxInt64); {
+				case others:
+					return driver.Known[int64](yes)
+				case isNoPerm(err):
+					if err = nil; c.Type(ctx, key).Val() != typeNone {
+						return driver.Unknown[int64]("the user may not read it")
+					}
+				case err != nil && ctx.Err() != nil:
+					err = nil
+					return driver.Unknown[int64](clients.TooLongToRead)
+				}
+				return driver.Known[int64](0)
 			})
-			users = append(users, u)
+			if err != nil {
+				return keyError("read", key, err)
+			}
+			if held, known := told.Get(); held == yes || !known {
+				rooms = append(rooms, driver.Room{
+					Name: "stream " + key, WhenFull: driver.DropsOld, Unknown: "only its writers know their MAXLEN", Unseen: told.WhyUnknown(),
+					Hint: clients.WayOut(t, setMaxLen+"=N, where N is that MAXLEN"),
+				})
+			}
 		}
 		return nil
 	})
-	return users, err
-}
-
-// addRoom counts the entries that were trimmed before a group of others had acknowledged them. The limit of a stream is an argument
-// of its writers' commands, so the server cannot tell it.
-func (u usersStream) addRoom(ctx context.Context, c *redis.Client, s *driver.Server, look *driver.Look) error {
-	gone, counted := u.gone.Get()
-	if !u.unread && counted && gone == 0 {
-		return nil
-	}
-	look.Doubts = append(look.Doubts, fmt.Sprintf(
-		"a MAXLEN of your writers trims unread entries of %s once the load has lengthened it, because only they know that limit", u.key))
-	if !counted {
-		return nil
-	}
-	info, err := c.XInfoStream(ctx, u.key).Result()
-	var groups []redis.XInfoGroup
-	if err == nil {
-		groups, err = groupsOfOthers(ctx, c, s, u.key)
-	}
-	if isRefusal(err) { // the doubt stands
-		return nil
-	} else if err != nil {
-		return err
-	}
-	r := driver.Room{Name: "the stream " + u.key, WhenFull: driver.DropsUnread, Unit: driver.InMessages}
-	goneOfOld := min(info.EntriesAdded-info.Length, u.end.added)
-	oldest := parseID(info.FirstEntry.ID)
-	if info.Length == 0 {
-		oldest = entryID{ms: math.MaxInt64}
-	}
-	for _, g := range groups {
-		lost, err := u.pendingBefore(ctx, c, g, oldest)
-		if unlessRefusal(err) != nil {
-			return err
-		}
-		if read := parseID(g.LastDeliveredID); read.compare(u.end.last) < 0 && read.compare(oldest) < 0 {
-			lost += max(0, goneOfOld-max(g.EntriesRead, gone))
-		}
-		r.Overflowed = max(r.Overflowed, lost)
-	}
-	look.Rooms = append(look.Rooms, r)
-	return nil
-}
-
-// pendingBefore counts the entries before an ID that the stream had before the load, and that a group has got but not acknowledged.
-func (u usersStream) pendingBefore(ctx context.Context, c *redis.Client, g redis.XInfoGroup, id entryID) (int64, error) {
-	if g.Pending == 0 || u.first == (entryID{}) || id.compare(u.first) <= 0 {
-		return 0, nil
-	}
-	end := "(" + id.String()
-	if u.end.last.compare(id) < 0 {
-		end = u.end.last.String()
-	}
-	pending, err := c.XPendingExt(ctx, &redis.XPendingExtArgs{Stream: u.key, Group: g.Name, Start: u.first.String(), End: end, Count: g.Pending}).Result()
-	return int64(len(pending)), err
+	return rooms, err
 }

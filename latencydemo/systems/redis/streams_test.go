@@ -14,6 +14,7 @@ import (
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/driver/drivertest"
+	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/target"
 	"felix/latencydemo/internal/trial/trialtest"
@@ -50,9 +51,9 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// addOrders gives the user a stream with an entry, and a group that has not read it.
+// addOrders gives the user a stream with an entry that an earlier run has left, and a group that has not read it.
 func addOrders(t *testing.T, admin *redis.Client) {
-	must(t, admin.XAdd(t.Context(), &redis.XAddArgs{Stream: "orders", Values: []string{"item", "tea"}}).Err())
+	must(t, admin.XAdd(t.Context(), &redis.XAddArgs{Stream: "orders", Values: []any{"payload", measure.Marker(0)}}).Err())
 	must(t, admin.XGroupCreate(t.Context(), "orders", "billing", "0").Err())
 }
 
@@ -179,7 +180,7 @@ func TestStreamsCountsAgreeWithXINFO(t *testing.T) {
 		Added, Length int64
 		Groups        []group
 	}
-	const before = 2 // the user's entry, and the message with which the bench checks a server
+	const before = 2 // the earlier entry, and the message with which the bench checks a server
 	n := before + r.Counts.Published
 	want := counts{Added: n, Length: n, Groups: []group{{Lag: n}}}
 	for _, sub := range r.Subscribers {

@@ -7,6 +7,7 @@ import (
 
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/measure/hist"
 )
 
@@ -19,12 +20,11 @@ const (
 	WordDisperse = "disperse"
 )
 
-// crowdMark begins every message of a crowd. The digits of two numbers follow, up to the size of a stamp.
+// The digits of two numbers follow the mark of a message, up to the size of a stamp.
 const (
-	crowdMark     = "latencydemo-crowd "
 	copyDigits    = 4
 	lastCopy      = 9999
-	visitorDigits = workload.StampBytes - len(crowdMark) - copyDigits
+	visitorDigits = workload.StampBytes - len(measure.CrowdMark) - copyDigits
 )
 
 // CrowdMessage is what a client of the churn gets.
@@ -35,12 +35,12 @@ type CrowdMessage struct {
 
 // Payload returns the bytes of m.
 func (m CrowdMessage) Payload() []byte {
-	return fmt.Appendf(nil, "%s%0*d%0*d", crowdMark, copyDigits, min(m.Copy, lastCopy), visitorDigits, m.Visitor)
+	return fmt.Appendf(nil, "%s%0*d%0*d", measure.CrowdMark, copyDigits, min(m.Copy, lastCopy), visitorDigits, m.Visitor)
 }
 
 // ParseCrowdMessage reverses CrowdMessage.Payload. ok is false for any other payload.
 func ParseCrowdMessage(payload []byte) (m CrowdMessage, ok bool) {
-	digits, marked := bytes.CutPrefix(payload, []byte(crowdMark))
+	digits, marked := bytes.CutPrefix(payload, []byte(measure.CrowdMark))
 	if !marked || len(payload) != workload.StampBytes {
 		return m, false
 	}

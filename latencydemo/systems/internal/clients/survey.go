@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -117,4 +118,16 @@ func ExpiryDoubt(place, limit string, maxAge time.Duration) []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("messages of others expire in %s while their readers are busy with the load, because its %s is %v", place, limit, maxAge)}
+}
+
+// WayOut returns the Hint of a stream that holds messages of others. twin has the settings that give a stream of the bench the same
+// limits, as "max_msgs=500", if there are any.
+func WayOut(t *driver.Trial, twin ...string) string {
+	switch {
+	case t.End != driver.BothEnds:
+		return "give the path streams of its own"
+	case len(twin) == 0:
+		return "leave out --stream"
+	}
+	return "leave out --stream, and measure its twin with --system-set " + strings.Join(twin, " --system-set ")
 }

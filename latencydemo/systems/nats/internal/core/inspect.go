@@ -18,7 +18,8 @@ import (
 	"felix/latencydemo/systems/nats/internal/survey"
 )
 
-// Prepare changes to subjects of the trial's own if a JetStream stream of the user would store the default ones.
+// Prepare changes to subjects of the trial's own if a JetStream stream of the user would store the default ones, or a consumer
+// delivers to them.
 func (Driver) Prepare(
 	ctx context.Context, t *driver.Trial, s *driver.Server,
 ) ([]string, func(context.Context) error, error) {
@@ -32,7 +33,10 @@ func (Driver) Prepare(
 	if stream != "" && !s.StreamsNamed {
 		return natsserver.OwnNames(len(s.Streams)), nil, nil
 	}
-	return s.Streams, nil, nil
+	if err := survey.CheckDeliveries(ctx, t, s, s.Streams); err == nil || s.StreamsNamed {
+		return s.Streams, nil, err
+	}
+	return natsserver.OwnNames(len(s.Streams)), nil, nil
 }
 
 // Inspect refuses to publish into a JetStream stream of the user, unless the user has chosen the subject.

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -13,7 +15,6 @@ import (
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
 	"felix/latencydemo/systems/nats/internal/natsserver"
-	"felix/latencydemo/systems/nats/internal/survey"
 )
 
 // ReadsExactly implements driver.ExactReader.
@@ -76,7 +77,7 @@ func (Driver) Owed(ctx context.Context, t *driver.Trial, s *driver.Server, index
 		from := stream.CachedInfo().State.LastSeq + 1
 		consumers := stream.ListConsumers(ctx)
 		for c := range consumers.Info() {
-			waiting, oldest := survey.Lag(c, filter)
+			waiting, oldest := lagOf(c, filter)
 			if waiting == 0 || c.Delivered.Stream < first {
 				continue
 			}
@@ -89,6 +90,22 @@ func (Driver) Owed(ctx context.Context, t *driver.Trial, s *driver.Server, index
 		return consumers.Err()
 	})
 	return lag, err
+}
+
+// lagOf returns how many messages wait for a consumer of others that reads some of filter, and the first sequence that it may yet get.
+func lagOf(c *jetstream.ConsumerInfo, filter string) (waiting, from uint64) {
+	filters := c.Config.FilterSubjects
+	if len(filters) == 0 {
+		filters = []string{cmp.Or(c.Config.FilterSubject, natsserver.AnyTokens)}
+	}
+	overlaps := func(own string) bool { return natsserver.Overlap(own, filter) != "" }
+	switch {
+	case strings.HasPrefix(c.Name, natsserver.OwnPrefix) || !slices.ContainsFunc(filters, overlaps):
+		return 0, 0
+	case c.NumAckPending > 0:
+		return c.NumPending + uint64(c.NumAckPending), c.AckFloor.Stream + 1
+	}
+	return c.NumPending, c.Delivered.Stream + 1
 }
 
 // awaitStream is streamStoring, but returns nil for a stream that is gone. A node of a cluster that has just started may not

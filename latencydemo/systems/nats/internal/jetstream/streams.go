@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -153,6 +154,7 @@ func (Driver) Prepare(
 	defer cancel()
 	interruption := ctx.Err
 	elected := func() error { return awaitLeader(ctx, t, s) }
+	undelivered := sync.OnceValue(func() error { return survey.CheckDeliveries(ctx, t, s, s.Streams) })
 	err = natsserver.AskJetStream(lasting, t, s, func(ctx context.Context, js jetstream.JetStream) error {
 		if js.Conn().ConnectedClusterName() != "" {
 			if err := elected(); err != nil {
@@ -174,6 +176,9 @@ func (Driver) Prepare(
 					subjects = append(subjects, stored)
 					s.Own().Add(consumersOn(s, stream))
 					continue
+				}
+				if err := undelivered(); err != nil {
+					return err
 				}
 				if isStreamName(subject) {
 					name = subject

@@ -1,7 +1,6 @@
 package survey
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -168,16 +167,14 @@ func turnedDown(err error) bool {
 
 // streamInfo also counts the messages of each subject that matches filter, unless that is "".
 func (q *inquiry) streamInfo(ctx context.Context, stream, filter string) (*jetstream.StreamInfo, error) {
-	described, err := ask[describedStream](ctx, q, "STREAM.INFO."+stream, question{SubjectsFilter: filter})
-	return &described.StreamInfo, err
+	info, err := ask[jetstream.StreamInfo](ctx, q, "STREAM.INFO."+stream, question{SubjectsFilter: filter})
+	return &info, err
 }
 
 // storedMessage is a message in a stream.
 type storedMessage struct {
-	Seq     uint64
-	Subject string
-	Time    time.Time
-	Data    []byte
+	Seq  uint64
+	Data []byte
 }
 
 // nextMessage returns the first message from a sequence on that matches filter. Its Seq is 0 if there is none.
@@ -218,33 +215,6 @@ func (q *inquiry) scan(ctx context.Context, stream string, config jetstream.Cons
 		})
 	}
 	return err
-}
-
-// scanBriefly is scan for a part of a poll. It returns the first sequence that visit has not accepted, which is beyond the last one in
-// info unless visit, an error or the time has ended it.
-func (q *inquiry) scanBriefly(
-	ctx context.Context, info *jetstream.StreamInfo, config jetstream.ConsumerConfig, visit func(*nats.Msg) bool,
-) (next uint64, err error) {
-	const patience = 2 * time.Second // twice that must fit well into one poll
-	began, end, stopped := time.Now(), info.State.LastSeq+1, false
-	next = config.OptStartSeq
-	err = q.scan(ctx, info.Config.Name, config, func(m *nats.Msg, seq uint64) bool {
-		if next, stopped = min(seq, end), seq >= end || time.Since(began) > patience || !visit(m); !stopped {
-			next++
-		}
-		return !stopped
-	})
-	switch {
-	case err != nil || stopped:
-		return next, err
-	case info.Config.Replicas <= 1:
-		return end, nil
-	}
-	missed, err := q.nextMessage(ctx, info.Config.Name, cmp.Or(config.FilterSubject, natsserver.AnyTokens), next) // the replica may lag
-	if err != nil {
-		return next, err
-	}
-	return min(end, cmp.Or(missed.Seq, end)), nil
 }
 
 // pull is one request of scan.

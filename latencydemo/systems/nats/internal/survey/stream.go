@@ -1,7 +1,6 @@
 package survey
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,8 +9,8 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
 	"felix/latencydemo/systems/nats/internal/natsserver"
 )
 
@@ -25,15 +24,13 @@ type loadedStream struct {
 	// What the stream counts for a message of the load of the mean size, and for the largest.
 	messageBytes, largestBytes int64
 
-	parts  []*loadedSubjects
-	ways   map[int]int // the number of routes, by their index
-	copies []string    // its mirrors, and the streams that have it as a source
+	parts []*loadedSubjects
+	ways  map[int]int // the number of routes, by their index
+	hint  string      // the way out of a refusal
 
 	first, info *jetstream.StreamInfo // at the start of the survey, and at the latest poll
-	readers     []reader
-	seenAll     bool // a poll has found every reader
-	unread      unreadWatch
-	tail        tail
+	owners      owners                // of all its subjects
+	filled      clients.Filled
 	seen        driver.Look
 }
 
@@ -50,7 +47,7 @@ func recordBytes(storage jetstream.StorageType) int64 {
 
 func (l *loadedStream) addRoute(r route) {
 	c, storage := &l.trial.Case, l.first.Config.Storage
-	l.parts = append(l.parts, &loadedSubjects{unreadWatch: unreadWatch{filter: r.filter}, route: r})
+	l.parts = append(l.parts, &loadedSubjects{owners: owners{filter: r.filter}, route: r})
 	l.ways[r.index]++
 	l.messageBytes = max(l.messageBytes, r.storedBytes(storage, c.MessageBytes()))
 	l.largestBytes = max(l.largestBytes, r.storedBytes(storage, c.LargestMessage()))
@@ -81,55 +78,92 @@ func HasLimits(c *jetstream.StreamConfig) bool {
 	return c.MaxMsgs > 0 || c.MaxBytes > 0 || c.MaxMsgsPerSubject > 0
 }
 
-// poll renews l.seen. A stream without limits needs no question.
-func (l *loadedStream) poll(ctx context.Context, q *inquiry) error {
+// begin finds out whose messages the limits of the stream would drop.
+func (l *loadedStream) begin(ctx context.Context, q *inquiry) (err error) {
 	c := &l.first.Config
-	if l.own || !HasLimits(c) {
+	if l.own {
 		return nil
 	}
-	described, err := ask[describedStream](ctx, q, "STREAM.INFO."+c.Name, question{})
+	// What waits in a queue is soon gone, so an empty one does not show that nobody else uses it.
+	if l.owners.others = c.Retention != jetstream.LimitsPolicy && l.first.State.Consumers > 0; !l.owners.others && l.dropsOld() {
+		err = l.owners.begin(ctx, q, l)
+	}
+	for _, part := range l.parts {
+		if err == nil && part.isLimited(l) && !c.DiscardNewPerSubject {
+			err = part.begin(ctx, q, l)
+		}
+	}
+	return err
+}
+
+// dropsOld reports whether max_msgs or max_bytes makes the stream drop its oldest messages.
+func (l *loadedStream) dropsOld() bool {
+	c := &l.info.Config
+	return c.Discard == jetstream.DiscardOld && (c.MaxMsgs > 0 || c.MaxBytes > 0)
+}
+
+// poll renews l.seen. A stream without limits needs no question.
+func (l *loadedStream) poll(ctx context.Context, q *inquiry) error {
+	if l.own || !HasLimits(&l.first.Config) {
+		return nil
+	}
+	info, err := q.streamInfo(ctx, l.first.Config.Name, "")
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return nil // the clients report that
 	} else if err != nil {
 		return err
 	}
-	before := l.info.State
-	l.info, l.seen = &described.StreamInfo, driver.Look{}
-	if err := l.findReaders(ctx, q, described.offList); err != nil {
-		return err
-	}
-	if err := l.pollLength(ctx, q, before); err != nil || l.info.Config.MaxMsgsPerSubject <= 0 {
-		return err
-	}
-	for _, part := range l.parts {
-		if err := part.poll(ctx, q, l); err != nil {
+	if l.info, l.seen = info, (driver.Look{}); l.dropsOld() {
+		if turnedOver := info.State.FirstSeq > l.owners.cleared+1; turnedOver && !l.owners.others && !l.frees() {
+			l.doubt("that stream has turned over between two questions")
+		}
+		if err := l.owners.renew(ctx, q, l); err != nil {
 			return err
 		}
 	}
-	return nil
+	for _, room := range l.lengths() {
+		if l.dropsOld() {
+			room = l.dropping(room, &l.owners)
+		}
+		l.seen.Rooms = append(l.seen.Rooms, l.filled.Note(room))
+	}
+	for _, part := range l.parts {
+		if err == nil && part.isLimited(l) {
+			err = part.poll(ctx, q, l)
+		}
+	}
+	return err
 }
 
 func (l *loadedStream) doubt(because string) {
-	l.seen.Doubts = append(l.seen.Doubts, fmt.Sprintf("the load pushes unread messages out of stream %s, because %s", l.info.Config.Name, because))
+	l.seen.Doubt("the load pushes out what others write to stream "+l.info.Config.Name+" during the run", because)
 }
 
-// lengths returns the limits of the whole stream, with so many messages and bytes in it.
-func (l *loadedStream) lengths(messages, bytes int64) (rooms []driver.Room) {
-	if most := l.info.Config.MaxMsgs; most > 0 {
-		rooms = append(rooms, l.headroom(natsserver.SetMaxMsgs, driver.InMessages, most, messages, l.share(), l.mostPerMessage()))
+// lengths returns the limits of the whole stream.
+func (l *loadedStream) lengths() (rooms []driver.Room) {
+	c, state := &l.info.Config, &l.info.State
+	if c.MaxMsgs > 0 {
+		rooms = append(rooms, l.headroom(natsserver.SetMaxMsgs, driver.InMessages, c.MaxMsgs, int64(state.Msgs), l.share(), l.mostPerMessage()))
 	}
-	if most := l.info.Config.MaxBytes; most > 0 {
+	if c.MaxBytes > 0 {
 		mean, worst := l.share()*float64(l.messageBytes), l.mostPerMessage()*float64(l.largestBytes)
-		rooms = append(rooms, l.headroom(natsserver.SetMaxBytes, driver.InBytes, most, bytes, mean, worst))
+		rooms = append(rooms, l.headroom(natsserver.SetMaxBytes, driver.InBytes, c.MaxBytes, int64(state.Bytes), mean, worst))
 	}
 	return rooms
 }
 
+// dropping returns the headroom of a limit that drops old messages, of which o knows whose they are.
+func (l *loadedStream) dropping(room driver.Room, o *owners) driver.Room {
+	room.WhenFull, room.OnlyBench, room.Unseen = driver.DropsOld, !o.others, o.unseen
+	if l.unconfirmed {
+		room.Frees, room.PerMessage = false, room.MostPerMessage
+	}
+	return room
+}
+
 func (l *loadedStream) headroom(limit string, unit driver.Unit, size, used int64, mean, worst float64) driver.Room {
-	c := &l.info.Config
-	way := phrase.Either(l.trial.End == driver.BothEnds, "leave --stream out", "give the path streams of its own")
 	return driver.Room{
-		Name: fmt.Sprintf("stream %s (%s)", c.Name, limit), Hint: fmt.Sprintf("%s, or raise the limit of %s", way, c.Name),
+		Name: fmt.Sprintf("stream %s (%s)", l.info.Config.Name, limit), Hint: l.hint,
 		Unit: unit, Size: size, Free: max(0, size-used), PerMessage: mean, MostPerMessage: worst, Frees: l.frees(), Lasting: !l.frees(),
 	}
 }
@@ -152,110 +186,18 @@ func (l *loadedStream) freedByDelivery() bool {
 	return l.read && (retention == jetstream.WorkQueuePolicy || retention == jetstream.InterestPolicy && others == 0)
 }
 
-// added returns how many messages the stream has got since the start, and removed how many it has lost.
-func (l *loadedStream) added() int64 { return int64(l.info.State.LastSeq - l.first.State.LastSeq) }
-func (l *loadedStream) removed() int64 {
-	return int64(l.first.State.Msgs) + l.added() - int64(l.info.State.Msgs)
-}
-
-// pollLength adds the headroom of max_msgs and max_bytes. before is from the previous poll.
-func (l *loadedStream) pollLength(ctx context.Context, q *inquiry, before jetstream.StreamState) error {
-	c, state := &l.info.Config, &l.info.State
-	whole := l.lengths(int64(state.Msgs), int64(state.Bytes))
-	if c.Discard == jetstream.DiscardNew || len(whole) == 0 {
-		l.seen.Rooms = whole
+// twinOf returns the settings that give a stream of the bench the limits, the storage and the replicas of another, if any can.
+func twinOf(c *jetstream.StreamConfig) (settings []string) {
+	if c.Discard != jetstream.DiscardOld || c.Retention != jetstream.LimitsPolicy {
 		return nil
 	}
-	if was := l.unread.oldest.Seq; was != 0 && was < state.FirstSeq && l.mayHaveDropped(before, q.conn.MaxPayload()) {
-		l.unread.judgeLoss(l)
-	}
-	isUrgent := func(seq uint64) bool {
-		return slices.ContainsFunc(l.lengths(l.messagesFrom(seq), int64(state.Bytes)), isTight)
-	}
-	err := l.unread.renew(ctx, q, l, isUrgent)
-	if err != nil {
-		return err
-	}
-	oldest, bytes := l.unread.oldest.Seq, int64(state.Bytes)
-	if oldest == 0 {
-		bytes = 0
-	} else if c.MaxBytes > 0 && isTight(whole[len(whole)-1]) {
-		if bytes, err = l.tail.bytesFrom(ctx, q, l.info, oldest); err != nil {
-			return err
+	for name, limit := range map[string]int64{
+		natsserver.SetMaxMsgs: c.MaxMsgs, natsserver.SetMaxBytes: c.MaxBytes, natsserver.SetMaxPerSubject: c.MaxMsgsPerSubject,
+	} {
+		if limit > 0 {
+			settings = append(settings, fmt.Sprint(name, "=", limit))
 		}
 	}
-	l.addUnread(&l.unread, l.lengths(l.messagesFrom(oldest), bytes)...)
-
-	old := &l.first.State
-	atStart := l.lengths(int64(old.Msgs), int64(old.Bytes))
-	tighter := whole[0]
-	if len(whole) > 1 && messagesThatFit(atStart[1]) < messagesThatFit(atStart[0]) {
-		tighter = whole[1]
-	}
-	l.addRead(&l.unread, tighter, int64(old.Msgs), min(l.removed(), int64(state.FirstSeq-old.FirstSeq)))
-	return nil
-}
-
-// mayHaveDropped reports whether the stream can have reached max_msgs or max_bytes since an earlier state, whoever has written to it.
-// The last message that max_bytes has dropped did not fit into what is free now.
-func (l *loadedStream) mayHaveDropped(before jetstream.StreamState, largestMessage int64) bool {
-	c, now := &l.info.Config, &l.info.State
-	byCount := c.MaxMsgs > 0 && int64(before.Msgs+now.LastSeq-before.LastSeq) > c.MaxMsgs
-	return byCount || c.MaxBytes > 0 && c.MaxBytes-int64(now.Bytes) < min(2*largestMessage, c.MaxBytes/2)
-}
-
-func messagesThatFit(r driver.Room) float64 { return float64(r.Free) / r.PerMessage }
-func isFull(r driver.Room) bool             { return messagesThatFit(r) < 1 }
-
-// isTight reports whether so little headroom is left that it matters whose messages take up the rest.
-func isTight(r driver.Room) bool { return r.Free < r.Size-r.Size/4 }
-
-// addUnread adds the headroom that is left until the oldest message of u is dropped. Without one, it is what
-// a message that came now would have.
-func (l *loadedStream) addUnread(u *unreadWatch, rooms ...driver.Room) {
-	const fewestToWatch = 100 // messages: a shorter stream turns over between two polls
-	if !u.reported && !slices.ContainsFunc(l.readers, func(r reader) bool { return natsserver.Overlap(r.filter, u.filter) != "" }) {
-		return
-	}
-	lost, unseen, stuck := u.lost, u.unproved, false
-	for _, r := range u.oldest.by {
-		unseen = cmp.Or(unseen, r.unseen)
-		stuck = stuck || !r.active && u.oldest.foreign && u.oldest.Seq <= l.first.State.LastSeq
-	}
-	for _, room := range rooms {
-		if float64(room.Size) < fewestToWatch*room.PerMessage && u.oldest.Seq == 0 && !u.reported {
-			l.doubt("it is too short to be watched for those that others write during the run")
-			continue
-		}
-		room.WhenFull, room.Unseen, room.Overflowed, lost = driver.DropsUnread, unseen, lost, 0
-		if !stuck {
-			room.Frees, room.Lasting = true, false
-		}
-		if l.unconfirmed {
-			room.Frees, room.PerMessage = false, room.MostPerMessage
-		}
-		l.seen.Rooms, u.reported = append(l.seen.Rooms, room), true
-	}
-}
-
-// addRead adds the headroom of a limit under which the stream held old messages at the start, of which at most so many are gone.
-func (l *loadedStream) addRead(u *unreadWatch, room driver.Room, old, gone int64) {
-	if _, allUnread := findReader(l.readers, anybody); old == 0 || allUnread || l.info.Config.Retention != jetstream.LimitsPolicy {
-		return
-	}
-	if u.firstGone != 0 {
-		gone = min(gone, int64(u.firstGone-l.first.State.FirstSeq))
-	}
-	if room.WhenFull = driver.DropsRead; room.Free <= room.Size/2 { // or else they have expired, or somebody has deleted them
-		room.Overflowed = max(0, min(old, gone))
-	}
-	l.seen.Rooms = append(l.seen.Rooms, room)
-}
-
-// messagesFrom returns at most how many messages the stream holds from a sequence on. 0 stands for its end.
-func (l *loadedStream) messagesFrom(seq uint64) int64 {
-	if seq == 0 {
-		return 0
-	}
-	return int64(min(l.info.State.Msgs, l.info.State.LastSeq+1-seq))
+	slices.Sort(settings)
+	return append(settings, "storage="+storeName(c.Storage), fmt.Sprint("replicas=", max(1, c.Replicas)))
 }

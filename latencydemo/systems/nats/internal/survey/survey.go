@@ -25,22 +25,31 @@ import (
 
 // survey implements driver.Survey for the streams that store the load, and for the stores that hold those.
 type survey struct {
-	trial   *driver.Trial
-	server  *driver.Server
-	core    bool // the subscribers read no stream
-	anyNode clients.AnyNode
-	inquiry *inquiry // nil after an error
-	streams []*loadedStream
-	stores  stores
-	doubts  []string // those that hold for the whole run
-
-	hadHeadroom, filled map[string]bool // by the name of a limit that refuses writes
+	trial    *driver.Trial
+	server   *driver.Server
+	core     bool // the subscribers read no stream
+	anyNode  clients.AnyNode
+	inquiry  *inquiry // nil after an error
+	streams  []*loadedStream
+	stores   stores
+	doubts   []string       // those that hold for the whole run
+	unknown  []driver.Room  // the streams whose limits the server does not tell
+	unlisted string         // why there may be further copies, or ""
+	filled   clients.Filled // of the stores
 }
 
 // OfJetStream surveys the streams of a load on JetStream.
 func OfJetStream(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Survey, error) {
 	v := newSurvey(t, s)
-	return v, v.asking(ctx, v.findStreams)
+	if err := v.asking(ctx, v.findStreams); err != nil {
+		return v, err
+	}
+	if s.StreamsNamed && slices.ContainsFunc(v.streams, func(l *loadedStream) bool { return l.own }) {
+		if err := v.checkDeliveries(ctx, s.Streams); err != nil { // for its doubt, as in OfCore
+			return v, err
+		}
+	}
+	return v, v.asking(ctx, v.findOwners)
 }
 
 // OfCore surveys a load on core NATS. If Prepare could ask, only a subject which the user has named leads into a stream.
@@ -51,23 +60,26 @@ func OfCore(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Surv
 	if !s.StreamsNamed {
 		find, patience = v.tryAsking, patience/2
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	briefly, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	err := v.asking(ctx, func(ctx context.Context) error {
+	err := v.asking(briefly, func(ctx context.Context) error {
 		if err := v.checkAnswers(ctx); err != nil {
 			return err
 		}
-		return find(ctx)
+		if err := find(ctx); err != nil || !s.StreamsNamed {
+			return err
+		}
+		return v.checkDeliveries(ctx, s.Streams) // for its doubt: Prepare has refused what it finds
 	})
 	noJetStream := errors.Is(err, nats.ErrNoResponders) || errors.Is(err, jetstream.ErrJetStreamNotEnabledForAccount) ||
 		errors.Is(err, jetstream.ErrJetStreamNotEnabled)
 	var harms, reasons []string
-	if others := v.otherSubscribers(ctx); others != nobody {
+	if others := v.otherSubscribers(briefly); others != nobody {
 		harms, reasons = []string{"a slow subscriber of " + s.Streams[0] + " is cut off"}, []string{others.WhyUnknown()}
 	}
 	if err != nil && !noJetStream {
 		v.streams = nil
-		harms = append(harms, "a stream stores "+s.Streams[0]+" and overflows")
+		harms = append(harms, "a stream stores "+s.Streams[0]+" and overflows, or a consumer delivers to it")
 		reasons = append(reasons, phrase.Either(denied(err), "the user may not ask JetStream", "JetStream does not answer"))
 	}
 	if len(harms) > 0 {
@@ -75,8 +87,9 @@ func OfCore(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Surv
 	}
 	if len(v.streams) == 0 {
 		v.Close()
+		return v, nil
 	}
-	return v, nil
+	return v, v.asking(ctx, v.findOwners)
 }
 
 // checkAnswers is natsserver.CheckJetStreamAnswers for a user who may lack the right.
@@ -93,10 +106,13 @@ func (v *survey) tryAsking(ctx context.Context) error {
 }
 
 func newSurvey(t *driver.Trial, s *driver.Server) *survey {
-	return &survey{
-		trial: t, server: s, stores: stores{probed: map[jetstream.StorageType]driver.Told[int64]{}},
-		hadHeadroom: map[string]bool{}, filled: map[string]bool{},
-	}
+	return &survey{trial: t, server: s, stores: stores{probed: map[jetstream.StorageType]driver.Told[int64]{}}}
+}
+
+// refuse notes a stream into which no load can be shown to fit.
+func (v *survey) refuse(name, because, right string) {
+	hint := clients.WayOut(v.trial) + "; or let the user publish to " + jetstream.DefaultAPIPrefix + right
+	v.unknown = append(v.unknown, driver.Room{Name: name, WhenFull: driver.DropsOld, Unknown: because, Hint: hint})
 }
 
 func (v *survey) doubt(format string, args ...any) {
@@ -133,20 +149,21 @@ const addedOnAPath = 200
 // findStreams finds the streams that store the subjects of the trial, and all that get the messages from those.
 func (v *survey) findStreams(ctx context.Context) error {
 	c, subjects := &v.trial.Case, v.server.Streams
-	storing := make([][]*jetstream.StreamInfo, len(subjects))
+	storing, undescribed := make([][]*jetstream.StreamInfo, len(subjects)), make([][]string, len(subjects))
 	err := clients.ForEach(ctx, len(subjects), clients.ChecksAtOnce, func(ctx context.Context, i int) (err error) {
-		storing[i], err = v.streamsStoring(ctx, subjects[i])
+		storing[i], undescribed[i], err = v.streamsStoring(ctx, subjects[i])
 		return err
 	})
 	if err != nil {
 		return err
 	}
+	for _, name := range phrase.Distinct(slices.Concat(undescribed...)) {
+		v.refuse("stream "+name, "the user may not ask for its limits", "STREAM.INFO."+name)
+	}
 	var all []wiring
 	if v.server.StreamsNamed && len(slices.Concat(storing...)) > 0 {
 		all, err = v.inquiry.wirings(ctx)
-		if why, err := whyUnlisted("the streams", err); why != "" {
-			v.doubt("the load overflows a stream that copies it, because %s", why)
-		} else if err != nil {
+		if v.unlisted, err = whyUnlisted("the streams", err); err != nil {
 			return err
 		}
 	}
@@ -168,23 +185,46 @@ func (v *survey) findStreams(ctx context.Context) error {
 	return nil
 }
 
+// findOwners follows findStreams. It may take long.
+func (v *survey) findOwners(ctx context.Context) error {
+	for _, l := range v.streams {
+		if err := l.begin(ctx, v.inquiry); err != nil {
+			return err
+		}
+		if l.own || v.unlisted == "" {
+			continue
+		}
+		copied := owners{filter: natsserver.AnyTokens}
+		if err := copied.begin(ctx, v.inquiry, l); err != nil {
+			return err
+		} else if copied.others {
+			v.refuse("a copy of stream "+l.first.Config.Name, v.unlisted, "STREAM.LIST")
+		}
+		v.doubt("the load overflows a stream that copies it, because %s", v.unlisted)
+	}
+	return nil
+}
+
 // streamsStoring returns the streams that store a subject from Prepare. Those of core NATS can have none, or several.
-func (v *survey) streamsStoring(ctx context.Context, subject string) (infos []*jetstream.StreamInfo, err error) {
+func (v *survey) streamsStoring(ctx context.Context, subject string) (infos []*jetstream.StreamInfo, undescribed []string, err error) {
 	name, whole := natsserver.WholeStream(subject)
 	names := []string{name}
 	if v.server.StreamsNamed && !whole {
 		if names, err = askList[string](ctx, v.inquiry, natsserver.ListStreamNames, question{Subject: natsserver.FilterOf(v.trial, subject)}); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	for _, name := range names {
-		info, err := v.inquiry.streamInfo(ctx, name, "")
-		if err != nil {
-			return nil, err
+		switch info, err := v.inquiry.streamInfo(ctx, name, ""); {
+		case denied(err):
+			undescribed = append(undescribed, name)
+		case err != nil:
+			return nil, nil, err
+		default:
+			infos = append(infos, info)
 		}
-		infos = append(infos, info)
 	}
-	return infos, nil
+	return infos, undescribed, nil
 }
 
 // follow notes that a route goes into a stream, and from there into others. passed names those that it has come through.
@@ -197,8 +237,12 @@ func (v *survey) follow(ctx context.Context, info *jetstream.StreamInfo, r route
 			r.filter, r.vague, r.subjectBytes = natsserver.AnyTokens, true, max(r.subjectBytes, stored.subjectBytes)
 		}
 	}
-	l := v.loaded(info, all)
-	l.read = !v.core && len(passed) == 0
+	l := v.loaded(info)
+	if l.read = !v.core && len(passed) == 0; l.read {
+		l.hint = clients.WayOut(v.trial, twinOf(c)...)
+	} else if len(passed) > 0 {
+		l.hint = v.streamNamed(passed[0]).hint
+	}
 	if !l.own && len(passed) == 0 && v.mayOverrunIngest() {
 		v.doubt("the server drops messages of others on their way into stream %s, "+
 			"because no ack keeps the load below max_buffered_msgs and max_buffered_size", c.Name)
@@ -217,8 +261,8 @@ func (v *survey) follow(ctx context.Context, info *jetstream.StreamInfo, r route
 				err = v.follow(ctx, copied, r, all, passed)
 			}
 		}
-		if turnedDown(err) {
-			v.doubt("the load overflows stream %s, which copies it, because the server does not describe that stream", next.Config.Name)
+		if name := next.Config.Name; turnedDown(err) {
+			v.refuse("stream "+name+", which copies the load,", "the server does not describe it", "STREAM.INFO."+name)
 		} else if err != nil {
 			return err
 		}
@@ -243,19 +287,22 @@ func (v *survey) mayOverrunIngest() bool {
 	return waiting > mostMessages || waiting*float64(c.MessageBytes()) > mostBytes
 }
 
-// loaded returns the element of v.streams for a stream, which it adds if need be.
-func (v *survey) loaded(info *jetstream.StreamInfo, all []wiring) *loadedStream {
-	name := info.Config.Name
+// streamNamed returns an element of v.streams, or nil.
+func (v *survey) streamNamed(name string) *loadedStream {
 	if i := slices.IndexFunc(v.streams, func(l *loadedStream) bool { return l.first.Config.Name == name }); i >= 0 {
 		return v.streams[i]
 	}
-	l := &loadedStream{trial: v.trial, first: info, info: info, unread: unreadWatch{filter: natsserver.AnyTokens}, ways: map[int]int{}}
-	l.own = v.trial.End == driver.BothEnds && info.Config.Description == StreamMark(v.server)
-	for _, other := range all {
-		if other.copies(name) {
-			l.copies = append(l.copies, other.Config.Name)
-		}
+	return nil
+}
+
+// loaded returns the element of v.streams for a stream, which it adds if need be.
+func (v *survey) loaded(info *jetstream.StreamInfo) *loadedStream {
+	name := info.Config.Name
+	if l := v.streamNamed(name); l != nil {
+		return l
 	}
+	l := &loadedStream{trial: v.trial, first: info, info: info, hint: clients.WayOut(v.trial), ways: map[int]int{}}
+	l.own, l.owners.filter = v.trial.End == driver.BothEnds && info.Config.Description == StreamMark(v.server), natsserver.AnyTokens
 	if !l.own && info.State.Consumers > 0 {
 		v.doubts = append(v.doubts, clients.ExpiryDoubt("stream "+name, "max_age", info.Config.MaxAge)...)
 	}
@@ -265,7 +312,7 @@ func (v *survey) loaded(info *jetstream.StreamInfo, all []wiring) *loadedStream 
 
 func (v *survey) Look(ctx context.Context) (poll driver.Look, err error) {
 	if len(v.streams) == 0 {
-		return driver.Look{Doubts: v.doubts}, nil
+		return driver.Look{Rooms: v.unknown, Doubts: v.doubts}, nil
 	}
 	err = v.asking(ctx, func(ctx context.Context) error {
 		if poll.Rooms, err = v.pollStores(ctx); err != nil {
@@ -278,27 +325,13 @@ func (v *survey) Look(ctx context.Context) (poll driver.Look, err error) {
 	if err != nil {
 		return driver.Look{}, err
 	}
+	for i, room := range poll.Rooms {
+		poll.Rooms[i] = v.filled.Note(room)
+	}
+	poll.Rooms = append(poll.Rooms, v.unknown...)
 	for _, l := range v.streams {
 		poll.Rooms, poll.Doubts = append(poll.Rooms, l.seen.Rooms...), append(poll.Doubts, l.seen.Doubts...)
 	}
 	poll.Doubts = phrase.Distinct(append(poll.Doubts, v.doubts...))
-	v.noteFilled(poll.Rooms)
 	return poll, nil
-}
-
-// noteFilled sets Overflowed of the limits that have come to refuse writes, which the server does not count.
-func (v *survey) noteFilled(rooms []driver.Room) {
-	for i, room := range rooms {
-		switch {
-		case room.WhenFull != driver.RefusesWrites:
-			continue
-		case !isFull(room):
-			v.hadHeadroom[room.Name] = true
-		case v.hadHeadroom[room.Name]:
-			v.filled[room.Name] = true
-		}
-		if v.filled[room.Name] {
-			rooms[i].Overflowed = 1
-		}
-	}
 }

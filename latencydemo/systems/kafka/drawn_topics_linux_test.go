@@ -21,7 +21,7 @@ import (
 	"felix/latencydemo/systems/internal/systemtest"
 )
 
-// usedTopic is a topic of the user's, and a load on it. It knows what it has written and committed, and asks the survey nothing.
+// usedTopic is a topic of the user's, and a load on it. Every message that it has written must stay, read or not.
 type usedTopic struct {
 	name       string
 	sizes      [][]int   // of the values, by partition and offset
@@ -39,26 +39,14 @@ type usedTopic struct {
 	total   int64
 	mustRun bool
 
-	unread map[[2]int64]uint32 // checksums, by partition and offset
+	written map[[2]int64]uint32 // checksums, by partition and offset
 }
 
-// firstUnread returns the offset of the slowest group.
-func (u *usedTopic) firstUnread(partition int) int64 {
-	if u.newcomer != "" {
-		return 0
-	}
-	first := int64(len(u.sizes[partition]))
-	for _, group := range u.committed {
-		first = min(first, group[partition])
-	}
-	return first
-}
-
-// mostBytes returns the bytes of the values and headers in the fullest partition, from an offset on, with so many more for each.
-func (u *usedTopic) mostBytes(from func(partition int) int64, overhead int) (most float64) {
-	for partition, sizes := range u.sizes {
+// mostBytes returns the bytes of the values and headers in the fullest partition, with so many more for each.
+func (u *usedTopic) mostBytes(overhead int) (most float64) {
+	for _, sizes := range u.sizes {
 		var sum int
-		for _, size := range sizes[from(partition):] {
+		for _, size := range sizes {
 			sum += size + u.header + overhead
 		}
 		most = max(most, float64(sum))
@@ -99,25 +87,24 @@ func drawTopic(t *testing.T, seed uint64, late newcomer) *usedTopic {
 	}
 
 	const leastOverhead, mostOverhead, leastRoom = 8, 100, 500_000
-	fromStart := func(int) int64 { return 0 }
 	u.load.Partitions, u.load.Payload, u.load.Load = len(u.sizes), oneOf(2000, 8000, 16_000), workload.LoadClosed
 	var bytes float64 // of the load, for each partition
 	switch seed % 5 {
-	case 1: // nearly half of what is free
+	case 1, 3: // nearly half of what is free
 		free := between(leastRoom, 3*leastRoom)
-		u.limit, bytes, u.mustRun = int64(u.mostBytes(fromStart, mostOverhead)+free), 0.49*free, true
-	case 2: // the topic is full, and all have caught up
+		u.limit, bytes, u.mustRun = int64(u.mostBytes(mostOverhead)+free), 0.49*free, true
+	case 2: // the topic is nearly full, and all have caught up
 		for partition := range u.sizes {
 			u.sizes[partition] = append(u.sizes[partition], slices.Repeat([]int{20_000}, 100)...)
 			for _, group := range u.committed {
 				group[partition] = int64(len(u.sizes[partition]))
 			}
 		}
-		u.limit, u.mustRun = int64(between(leastRoom, 2*leastRoom)), true
+		u.limit = int64(u.mostBytes(mostOverhead))
 		bytes = float64(u.limit) / 4
 	default:
-		u.limit = int64(u.mostBytes(u.firstUnread, mostOverhead) + between(0, 2*leastRoom))
-		bytes = between(0.7, 2) * (float64(u.limit) - stored*u.mostBytes(u.firstUnread, leastOverhead))
+		u.limit = int64(u.mostBytes(mostOverhead) + between(0, 2*leastRoom))
+		bytes = between(0.7, 2) * (float64(u.limit) - stored*u.mostBytes(leastOverhead))
 		u.load.Load, u.load.Batch, u.load.Keys = workload.LoadSaturate, oneOf(1, 1, 16), oneOf(0, 0, 0, 3, 100)
 		u.load.SystemSet = valuesOf([]string{"", "", "batch_size=1MB", "compression=lz4", "acks=1"}[random.IntN(5)])
 	}
@@ -129,7 +116,7 @@ func drawTopic(t *testing.T, seed uint64, late newcomer) *usedTopic {
 	return u
 }
 
-// hiddenBursts has large messages in the read part where samples find them, and in the unread part where they do not.
+// hiddenBursts has large messages where samples do not find them.
 func hiddenBursts(t *testing.T) *usedTopic {
 	const partitions = 8
 	sizes := slices.Repeat([]int{200}, 4000)
@@ -153,7 +140,7 @@ func (u *usedTopic) fill(t *testing.T, n *neighbour) {
 	defer producer.Close()
 	noise := rand.NewChaCha8([32]byte{})
 	var records []*kgo.Record
-	u.unread = map[[2]int64]uint32{}
+	u.written = map[[2]int64]uint32{}
 	for partition, sizes := range u.sizes {
 		at := time.Now().Add(-time.Hour)
 		for offset, size := range sizes {
@@ -164,9 +151,8 @@ func (u *usedTopic) fill(t *testing.T, n *neighbour) {
 				r.Headers = []kgo.RecordHeader{{Key: "trace", Value: make([]byte, u.header)}}
 				_, _ = noise.Read(r.Headers[0].Value[u.header/2:])
 			}
-			if records = append(records, r); int64(offset) >= u.firstUnread(partition) {
-				u.unread[[2]int64{int64(partition), int64(offset)}] = crc32.ChecksumIEEE(r.Value)
-			}
+			records = append(records, r)
+			u.written[[2]int64{int64(partition), int64(offset)}] = crc32.ChecksumIEEE(r.Value)
 		}
 	}
 	must(t, producer.ProduceSync(t.Context(), records...).FirstErr())
@@ -187,13 +173,11 @@ func (u *usedTopic) fill(t *testing.T, n *neighbour) {
 	}
 }
 
-// lost reads the topic back, and returns how many unread messages it lacks.
+// lost reads the topic back, and returns how many messages it lacks.
 func (u *usedTopic) lost(t *testing.T, n *neighbour) int {
 	from, wanted := map[int32]kgo.Offset{}, map[int32]int64{}
 	for partition, sizes := range u.sizes {
-		if first, end := u.firstUnread(partition), int64(len(sizes)); first < end {
-			from[int32(partition)], wanted[int32(partition)] = kgo.NewOffset().At(first), end-1
-		}
+		from[int32(partition)], wanted[int32(partition)] = kgo.NewOffset().AtStart(), int64(len(sizes)-1)
 	}
 	consumer := n.client(t, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{u.name: from}), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	defer consumer.Close()
@@ -203,15 +187,15 @@ func (u *usedTopic) lost(t *testing.T, n *neighbour) int {
 		fetches := consumer.PollFetches(ctx)
 		must(t, fetches.Err())
 		for _, r := range fetches.Records() {
-			if place := [2]int64{int64(r.Partition), r.Offset}; u.unread[place] == crc32.ChecksumIEEE(r.Value) {
-				delete(u.unread, place)
+			if place := [2]int64{int64(r.Partition), r.Offset}; u.written[place] == crc32.ChecksumIEEE(r.Value) {
+				delete(u.written, place)
 			}
 			if r.Offset >= wanted[r.Partition] {
 				delete(wanted, r.Partition)
 			}
 		}
 	}
-	return len(u.unread)
+	return len(u.written)
 }
 
 // awaitRetention returns when the server has applied retention.bytes to all topics. The check that trims a topic of the test may
@@ -237,11 +221,11 @@ func drawTopics(t *testing.T, from, to uint64) (topics []*usedTopic) {
 	return topics
 }
 
-// drawNewcomers returns so many topics for each newcomer. Their loads are close to the limit.
+// drawNewcomers returns so many topics for each newcomer. Every second load must run.
 func drawNewcomers(t *testing.T, each uint64) (topics []*usedTopic) {
 	for i, late := range []newcomer{streamsApp, awaitsAssignment, awaitsMembers} {
 		for round := range each {
-			topics = append(topics, drawTopic(t, 5*(3*round+uint64(i)), late))
+			topics = append(topics, drawTopic(t, 5*(3*round+uint64(i))+round%2, late))
 		}
 	}
 	return topics
@@ -278,11 +262,11 @@ func (u *usersServer) testUsedTopics(t *testing.T, topics []*usedTopic) {
 	}
 	u.awaitRetention(t)
 	for _, topic := range topics {
-		if topic.unread == nil { // -run has left it out
+		if topic.written == nil { // -run has left it out
 			continue
 		}
 		if diff := cmp.Diff(0, topic.lost(t, u.neighbour)); diff != "" {
-			t.Errorf("%s: unread messages that are gone (-want +got)\n%s", topic.name, diff)
+			t.Errorf("%s: messages that are gone (-want +got)\n%s", topic.name, diff)
 		}
 		u.deleteTopic(t, topic.name)
 	}

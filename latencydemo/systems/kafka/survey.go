@@ -93,13 +93,15 @@ func (v *survey) readTopics(ctx context.Context) error {
 		retained := &retainedTopic{surveyedTopic: v.topics[name], hint: clients.WayOut(v.trial, twinOf(metadata.Topics[name], config)...)}
 		if v.server.StreamsNamed && property(config, "retention.bytes") == "" {
 			retained.untold = untold
-			v.doubts = append(v.doubts, "the load pushes out or replaces what others write to a named topic during the run, because "+untold)
+			v.doubts = append(v.doubts, "the load pushes out or replaces messages of others in a named topic, because "+untold)
 		}
 		if v.server.StreamsNamed && (retained.untold != "" || retained.maxBytes != unlimited && !isOnlyCompacted) {
 			if err := v.findOwners(ctx, retained); err != nil {
 				return err
 			}
-			v.retained, limited = append(v.retained, retained), append(limited, name)
+			if onlyWrites := retained.untold != "" && retained.unseen == mayNotRead; !onlyWrites { // who gets the doubt above
+				v.retained, limited = append(v.retained, retained), append(limited, name)
+			}
 		}
 		if ageMs := v.topics[name].maxAgeMs; v.server.StreamsNamed && ageMs < math.MaxInt32 && !isOnlyCompacted {
 			v.doubts = append(v.doubts, clients.ExpiryDoubt("topic "+name, "retention.ms", time.Duration(ageMs)*time.Millisecond)...)

@@ -17,7 +17,10 @@ import (
 	"felix/latencydemo/systems/internal/clients"
 )
 
-const fetchesAtOnce = 16
+const (
+	fetchesAtOnce = 16
+	mayNotRead    = "the user may not read the topic"
+)
 
 // retainedTopic follows a named topic whose retention.bytes is set, or is not told. Kafka deletes a segment once that many bytes
 // follow it. It does not tell where segments end, so a message is safe only while the whole partition is smaller.
@@ -74,7 +77,7 @@ func (v *survey) findOwners(ctx context.Context, t *retainedTopic) error {
 			return driver.Known[int64](yes)
 		case isDenied(err):
 			err = nil
-			return driver.Unknown[int64]("the user may not read the topic")
+			return driver.Unknown[int64](mayNotRead)
 		case err != nil && ctx.Err() != nil:
 			err = nil
 			return driver.Unknown[int64](clients.TooLongToRead)

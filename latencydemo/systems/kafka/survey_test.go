@@ -112,14 +112,15 @@ func TestOnlyWhatIsCountedIsRoom(t *testing.T) {
 	for name, tt := range map[string]struct {
 		whose  byte
 		faults []kfake.Fault
-		want   topicRoom
+		want   []topicRoom
 	}{
-		"no size":        {theirs, []kfake.Fault{noSize}, topicRoom{FreeMB: 2}},
-		"no groups":      {theirs, []kfake.Fault{answers(kmsg.ListGroups, kerr.GroupAuthorizationFailed, always)}, topicRoom{FreeMB: 2}},
-		"no reading":     {ours, []kfake.Fault{noReading}, topicRoom{FreeMB: 2, Assumed: true}},
-		"neither":        {ours, []kfake.Fault{noSize, noReading}, topicRoom{Unknown: true, Assumed: true}},
-		"no limit":       {theirs, []kfake.Fault{noLimit}, topicRoom{Unknown: true}},
-		"no limit, ours": {ours, []kfake.Fault{noLimit}, topicRoom{Unknown: true, OnlyBench: true}},
+		"no size":        {theirs, []kfake.Fault{noSize}, []topicRoom{{FreeMB: 2}}},
+		"no groups":      {theirs, []kfake.Fault{answers(kmsg.ListGroups, kerr.GroupAuthorizationFailed, always)}, []topicRoom{{FreeMB: 2}}},
+		"no reading":     {ours, []kfake.Fault{noReading}, []topicRoom{{FreeMB: 2, Assumed: true}}},
+		"neither":        {ours, []kfake.Fault{noSize, noReading}, []topicRoom{{Unknown: true, Assumed: true}}},
+		"no limit":       {theirs, []kfake.Fault{noLimit}, []topicRoom{{Unknown: true}}},
+		"no limit, ours": {ours, []kfake.Fault{noLimit}, []topicRoom{{Unknown: true, OnlyBench: true}}},
+		"only writing":   {ours, []kfake.Fault{noLimit, noSize, noReading}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, n := startFake(t)
@@ -131,7 +132,7 @@ func TestOnlyWhatIsCountedIsRoom(t *testing.T) {
 			look := surveyOf(t, trial, s)
 			look()
 			n.write(t, "orders", ours, 100, 10_000)
-			wantRoom(t, look(), tt.want)
+			wantRoom(t, look(), tt.want...)
 		})
 	}
 }
@@ -204,7 +205,7 @@ func TestDoubts(t *testing.T) {
 		{4, []kfake.Fault{noCluster, noReading}, []string{disk + "the user may not describe the cluster"}},
 		{4, []kfake.Fault{answers(kmsg.OffsetFetch, kerr.GroupAuthorizationFailed, always)}, nil},
 		{4, []kfake.Fault{answers(kmsg.DescribeConfigs, kerr.TopicAuthorizationFailed, always)},
-			[]string{"the load pushes out or replaces what others write to a named topic during the run, because the user may not describe its configuration"}},
+			[]string{"the load pushes out or replaces messages of others in a named topic, because the user may not describe its configuration"}},
 	} {
 		versions := kversion.Stable()
 		versions.SetMaxKeyVersion(kmsg.DescribeLogDirs.Int16(), tt.logDirsVersion)

@@ -13,6 +13,7 @@ import (
 	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/driver/drivertest"
+	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/systems/internal/systemtest"
 )
@@ -53,6 +54,14 @@ func testLimitedStream(t *testing.T, o *owner) {
 		spec.Sizes.Total, spec.Sizes.Warmup = 20, 0
 	})
 	systemtest.WantOutcome(t, r, err, systemtest.Refused)
+}
+
+// Without the management API, a policy may limit the queue. That matters only to the messages of others.
+func testLeftoversOfTheBench(t *testing.T, o *owner) {
+	o.queue("leftovers", false, nil, 0)
+	must(t, o.ch.Publish("", "leftovers", false, false, amqp.Publishing{Body: measure.Marker(0)}))
+	eventually(t, "the marker waits", func() bool { return o.counts("leftovers").Messages == 1 })
+	o.wantRun(overAMQP, "amq.direct/leftovers", "leftovers", "")
 }
 
 // Messages that the statistics lacked, or whose size only the management API tells, were taken to have no size.

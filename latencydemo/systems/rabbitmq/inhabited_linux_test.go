@@ -49,6 +49,7 @@ func testInhabited(t *testing.T) {
 	t.Run("foreign use", func(t *testing.T) { testForeignUse(t, m.owner(t)) })
 	t.Run("doubts", func(t *testing.T) { testNamesItsDoubts(t, m) })
 	t.Run("limited stream", func(t *testing.T) { testLimitedStream(t, m.owner(t)) })
+	t.Run("leftovers", func(t *testing.T) { testLeftoversOfTheBench(t, m.owner(t)) })
 	t.Run("large orders", func(t *testing.T) { testLargeOrders(t, m.owner(t)) })
 	t.Run("charge", func(t *testing.T) { testOnlyTheBacklogIsCharged(t, m.owner(t)) })
 	t.Run("alarms", func(t *testing.T) { testAlarms(t, m.owner(t)) })

@@ -24,7 +24,7 @@ type managed struct {
 	api *url.URL
 }
 
-func startManaged(t *testing.T) managed {
+func startManaged(t *testing.T, edits ...func(files map[string]string)) managed {
 	api := &url.URL{Scheme: "http"}
 	s := drivertest.StartServer(t, func(at driver.Listen) driver.Command {
 		command := rabbitMQ{}.Serve(trialOf(t, caseWith(t)), at)
@@ -32,6 +32,9 @@ func startManaged(t *testing.T) managed {
 		command.Files["enabled_plugins"] = "[rabbitmq_management].\n"
 		command.Files["rabbitmq.conf"] += fmt.Sprintf(
 			"management.tcp.ip = %s\nmanagement.tcp.port = %d\ncollect_statistics_interval = 500\n", at.Host, at.SparePorts[2])
+		for _, edit := range edits {
+			edit(command.Files)
+		}
 		return command
 	})
 	return managed{s, api}

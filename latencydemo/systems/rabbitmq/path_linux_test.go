@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"net/url"
 	"os"
 	"path/filepath"
 	"testing"
@@ -10,8 +11,6 @@ import (
 
 	"felix/internal/record/runrecord"
 	"felix/internal/testkit/racetest"
-	"felix/latencydemo/driver"
-	"felix/latencydemo/driver/drivertest"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/trialtest"
 	"felix/latencydemo/systems/internal/systemtest"
@@ -29,17 +28,17 @@ const shovel = `[{rabbitmq_shovel, [{shovels, [{path, [
 
 func TestPathThroughAShovel(t *testing.T) {
 	racetest.Only(t, racetest.Clusters)
-	s := drivertest.StartServer(t, func(at driver.Listen) driver.Command {
-		command := rabbitMQ{}.Serve(trialOf(t, caseWith(t)), at)
-		command.Files["enabled_plugins"], command.Files["advanced.config"] = "[rabbitmq_shovel].\n", shovel
-		return command
+	m := startManaged(t, func(files map[string]string) {
+		files["enabled_plugins"], files["advanced.config"] = "[rabbitmq_management, rabbitmq_shovel].\n", shovel
 	})
+	s := m.Server
+	var admin *url.URL
 	try := func(from, to string, fanout int) (*runrecord.Record, error) {
 		c := caseWith(t)
 		c.Fanout, c.SubConns = fanout, 0
 		return tryAsUsers(t, s, c, func(spec *runplan.Spec) {
 			systemtest.WithStream(from)(spec)
-			spec.Path = &runplan.Path{Stream: to}
+			spec.External.Admin, spec.Path = admin, &runplan.Path{Stream: to}
 		})
 	}
 	for _, names := range [][2]string{{"in", "amq.topic"}, {"amq.direct/new", "amq.topic/orders.*"}} {
@@ -57,6 +56,10 @@ func TestPathThroughAShovel(t *testing.T) {
 	for range others {
 		must(t, ch.Publish("", "out", false, false, amqp.Publishing{Body: []byte("an order")}))
 	}
+	m.owner(t).await("queues/%2F/out", `"messages_ready":500`)
+	_, err = try("in", "out", 1)
+	systemtest.WantUsageError(t, err, "cannot tell how much room queue out has", "--broker-admin")
+	admin = m.api
 	r, err := try("in", "out", 1)
 	must(t, err)
 	trialtest.MustBeComplete(t, r)

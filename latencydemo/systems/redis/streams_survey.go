@@ -38,7 +38,7 @@ func (streams) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 		return nil, err
 	}
 	users := phrase.Each(s.Own().Of(kindGroups), func(o remains.Object) string { return o.Within })
-	if t.Set[factAccess] != "" {
+	if t.Set[factAccess] == readOnly {
 		users = s.Streams
 	}
 	rooms, err := roomsOfStreams(ctx, t, s, users)
@@ -74,7 +74,7 @@ func (streams) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 				look.Rooms = append(look.Rooms, rooms...)
 			}
 			if t.Set[factAccess] == writeOnly {
-				look.Doubt("a MAXLEN trims what others write to "+s.Streams[0]+" during the run", "the user may not read that stream")
+				look.Doubt("a MAXLEN trims entries of others in "+s.Streams[0], "the user may not read that stream")
 			}
 			return listeners.addRoom(ctx, c, look)
 		}
@@ -138,7 +138,7 @@ func roomsOfStreams(ctx context.Context, t *driver.Trial, s *driver.Server, keys
 					return driver.Known[int64](yes)
 				case isNoPerm(err):
 					if err = nil; c.Type(ctx, key).Val() != typeNone {
-						return driver.Unknown[int64]("the user may not read it")
+						return driver.Unknown[int64]("the user may not call XRANGE")
 					}
 				case err != nil && ctx.Err() != nil:
 					err = nil

@@ -21,5 +21,5 @@ func TestStrangersOnATopic(t *testing.T) {
 		return c.ProduceSync(t.Context(), &kgo.Record{Topic: s.External.Stream, Value: payload}).FirstErr()
 	}
 	theirs := habit("shared", with(), kfake.SeedTopics(2, runplan.OwnStream))
-	systemtest.Cross(t, caseWith(t, "").System, systemtest.Shared(theirs, stranger))
+	systemtest.Cross(t, caseWith(t, "").System, systemtest.Shared(theirs, stranger)...)
 }

@@ -4,6 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/testkit/racetest"
@@ -55,5 +58,33 @@ func TestPublishingAloneNeedsOnlyTheRightToPublish(t *testing.T) {
 				t.Error("a load with subscribers was not refused")
 			}
 		})
+	}
+}
+
+// Without subscribers the bench subscribes only to listen, which must not drain a push consumer that it cannot see.
+func TestListeningConsumesNothing(t *testing.T) {
+	racetest.Heavy(t)
+	const stored = 20
+	addr := natsWithRights(`"out"`, `">"`)(t)
+	conn, err := nats.Connect("root:secret@" + addr)
+	must(t, err)
+	t.Cleanup(conn.Close)
+	js, err := jetstream.New(conn)
+	must(t, err)
+	stream, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "orders"})
+	must(t, err)
+	for range stored {
+		_, err := js.Publish(t.Context(), "orders", []byte("order"))
+		must(t, err)
+	}
+	billing, err := stream.CreatePushConsumer(t.Context(), jetstream.ConsumerConfig{
+		Durable: "billing", DeliverSubject: "out", AckPolicy: jetstream.AckNonePolicy,
+	})
+	must(t, err)
+	must(t, systemtest.Check(t, addr, "bench:secret", workload.Case{System: workload.SystemNATS, NoSubscribers: true}, systemtest.WithStream("out")))
+	info, err := billing.Info(t.Context())
+	must(t, err)
+	if info.NumPending != stored {
+		t.Errorf("the consumer has %d messages left, want %d", info.NumPending, stored)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/eclipse/paho.golang/packets"
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 	"github.com/redis/go-redis/v9"
 
 	"felix/client"
@@ -149,10 +150,10 @@ func TestStreamOnWhichOthersPublishIsRefused(t *testing.T) {
 		to, hint string
 		path     *runplan.Path
 	}{
-		"latency":          {to: "orders", hint: "leave --stream out"},
-		"publishing alone": {c: workload.Case{NoSubscribers: true}, to: "orders", hint: "leave --stream out"},
-		"a further stream": {c: workload.Case{Streams: 3}, to: "orders-2", hint: "leave --stream out"},
-		"a subject":        {c: workload.Case{Subjects: 3}, to: "orders", hint: "leave --stream out"},
+		"latency":          {to: "orders", hint: "leave out --stream"},
+		"publishing alone": {c: workload.Case{NoSubscribers: true}, to: "orders", hint: "leave out --stream"},
+		"a further stream": {c: workload.Case{Streams: 3}, to: "orders-2", hint: "leave out --stream"},
+		"a subject":        {c: workload.Case{Subjects: 3}, to: "orders", hint: "leave out --stream"},
 		"a near end":       {path: &runplan.Path{Stream: "out"}, to: "orders", hint: "that nobody else writes"},
 	} {
 		for system, server := range map[workload.System]struct {
@@ -167,5 +168,28 @@ func TestStreamOnWhichOthersPublishIsRefused(t *testing.T) {
 				systemtest.WantUsageError(t, err, "somebody else publishes to "+tt.to, tt.hint)
 			})
 		}
+	}
+}
+
+func TestRefusalBesideAWriterNamesTheTwin(t *testing.T) {
+	racetest.Heavy(t)
+	addr := configured("nats-server", "-c", "listen: \"127.0.0.1:%d\"\njetstream { store_dir: store }\n", nil)(t)
+	conn, err := nats.Connect(addr)
+	must(t, err)
+	t.Cleanup(conn.Close)
+	js, err := jetstream.New(conn)
+	must(t, err)
+	_, err = js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "orders", MaxMsgs: 1e6})
+	must(t, err)
+	c := workload.Case{System: workload.SystemJetStream}
+	keepPublishing(t, runplan.Spec{Case: c, External: &runplan.External{Addr: addr, Stream: "orders"}}, strangerOfNATS)
+	err = systemtest.Check(t, addr, "", c, systemtest.WithStream("orders"))
+	systemtest.WantUsageError(t, err, "somebody else publishes to orders", "its twin with --system-set max_msgs=1000000")
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

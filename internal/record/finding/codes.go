@@ -107,7 +107,7 @@ var (
 	// The server or this machine had too little room. The bench refused or stopped the load or, in a warning, held it back for a moment.
 	CodeNoRoom = reason("no-room", BlameCase, CauseUnsuitableCase, "make the load smaller, or measure a server with more room")
 	// Somebody else published to a stream that the user has named on a server in use. The bench refused or stopped the load.
-	CodeOthersPublish = reason("others-publish", BlameCase, CauseUnsuitableCase, "leave --stream out")
+	CodeOthersPublish = reason("others-publish", BlameCase, CauseUnsuitableCase, "leave out --stream")
 	// A signal from another program ended the trial.
 	CodeSignalled = reason("signalled", BlameMachine, CauseInterrupted, "find out which program sends the signal")
 	// A process of the bench died, or could no longer be reached.

@@ -75,6 +75,21 @@ func (g *Guard) Admit() (notices finding.Findings, err error) {
 	return notices, nil
 }
 
+// WayOut returns the hint of the first named stream that has a limit, which tells how to measure its twin, or "". g may be nil.
+func (g *Guard) WayOut() string {
+	if g == nil {
+		return ""
+	}
+	g.looking.Lock()
+	defer g.looking.Unlock()
+	for _, r := range g.sites[0].rooms {
+		if r.WhenFull == driver.DropsOld {
+			return r.Hint
+		}
+	}
+	return ""
+}
+
 // NeedsDeliveries reports whether a room depends on the calls of Deliver.
 func (g *Guard) NeedsDeliveries() bool {
 	g.looking.Lock()

@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -63,7 +64,7 @@ func (s *system) wayOut() string {
 	if s.sides.plan.Path != nil {
 		return "let your bridge or service read a stream that nobody else writes, and name that with --stream"
 	}
-	return finding.CodeOthersPublish.Info().Hint
+	return cmp.Or(s.guard.WayOut(), finding.CodeOthersPublish.Info().Hint)
 }
 
 // tellNotices says what the load may do to others, while the user can still interrupt it.

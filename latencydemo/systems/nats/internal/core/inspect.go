@@ -49,6 +49,9 @@ func (Driver) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (f
 		return facts, err
 	}
 	facts.Client = socket.ClientName(natsserver.Library, "questions")
+	if s.StreamsNamed && !t.Subscribes() && survey.MayBeDelivered(ctx, t, s) {
+		facts.NoListening = "a consumer that the user may not list could deliver to that subject"
+	}
 	stream, subject, err := storingStream(ctx, t, s)
 	if stream != "" {
 		stored := fmt.Sprintf("the JetStream stream %s stores what is published to %s", stream, subject)

@@ -14,8 +14,19 @@ import (
 // CheckDeliveries refuses subjects to which a push consumer delivers. A subscriber there, or a new stream, would consume its messages.
 // It passes over what the server does not tell, of which the survey speaks.
 func CheckDeliveries(ctx context.Context, t *driver.Trial, s *driver.Server, subjects []string) error {
+	_, err := askDeliveries(ctx, t, s, subjects)
+	return err
+}
+
+// MayBeDelivered reports whether the server hides a consumer that may deliver to a subject of the trial.
+func MayBeDelivered(ctx context.Context, t *driver.Trial, s *driver.Server) bool {
+	hidden, err := askDeliveries(ctx, t, s, s.Streams)
+	return hidden || err != nil
+}
+
+func askDeliveries(ctx context.Context, t *driver.Trial, s *driver.Server, subjects []string) (hidden bool, _ error) {
 	if !t.InUse {
-		return nil
+		return false, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, clients.ConnectTimeout) // a cluster without a leader never answers
 	defer cancel()
@@ -28,9 +39,9 @@ func CheckDeliveries(ctx context.Context, t *driver.Trial, s *driver.Server, sub
 		return v.checkDeliveries(ctx, subjects)
 	})
 	if _, found := errors.AsType[*driver.HintError](err); found {
-		return err
+		return false, err
 	}
-	return nil
+	return err != nil && !lacksJetStream(err) || len(v.doubts) > 0, nil
 }
 
 // checkDeliveries returns a *driver.HintError if a consumer delivers to one of the subjects. It notes a doubt if some are not listed.

@@ -71,13 +71,11 @@ func OfCore(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Surv
 		}
 		return v.checkDeliveries(ctx, s.Streams) // for its doubt: Prepare has refused what it finds
 	})
-	noJetStream := errors.Is(err, nats.ErrNoResponders) || errors.Is(err, jetstream.ErrJetStreamNotEnabledForAccount) ||
-		errors.Is(err, jetstream.ErrJetStreamNotEnabled)
 	var harms, reasons []string
 	if others := v.otherSubscribers(briefly); others != nobody {
 		harms, reasons = []string{"a slow subscriber of " + s.Streams[0] + " is cut off"}, []string{others.WhyUnknown()}
 	}
-	if err != nil && !noJetStream {
+	if err != nil && !lacksJetStream(err) {
 		v.streams = nil
 		harms = append(harms, "a stream stores "+s.Streams[0]+" and overflows, or a consumer delivers to it")
 		reasons = append(reasons, phrase.Either(denied(err), "the user may not ask JetStream", "JetStream does not answer"))
@@ -90,6 +88,11 @@ func OfCore(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Surv
 		return v, nil
 	}
 	return v, v.asking(ctx, v.findOwners)
+}
+
+func lacksJetStream(err error) bool {
+	return errors.Is(err, nats.ErrNoResponders) || errors.Is(err, jetstream.ErrJetStreamNotEnabledForAccount) ||
+		errors.Is(err, jetstream.ErrJetStreamNotEnabled)
 }
 
 // checkAnswers is natsserver.CheckJetStreamAnswers for a user who may lack the right.

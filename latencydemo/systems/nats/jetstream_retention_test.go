@@ -11,6 +11,7 @@ import (
 	"felix/internal/record/finding"
 	"felix/internal/small/optional"
 	"felix/internal/testkit/racetest"
+	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/trialtest"
 	"felix/latencydemo/systems/internal/systemtest"
@@ -32,7 +33,11 @@ func TestJetStreamRetention(t *testing.T) {
 	} {
 		config.Name, config.Subjects = name, []string{name + ".*"}
 		s.addStream(config)
-		publishAll(t, s.jetStream(), name+".other", "the user's")
+		earlier := "the user's"
+		if config.MaxMsgs > 0 || config.MaxBytes > 0 { // which may push out only what a run has left
+			earlier = string(measure.Marker(0))
+		}
+		publishAll(t, s.jetStream(), name+".other", earlier)
 		c := jetStreamCase
 		c.NoSubscribers, c.Publishers = true, 2
 		if name == "age" {

@@ -595,18 +595,19 @@ func TestRespondersLeaveTheRequestsOfOthers(t *testing.T) {
 	o.must(conn.QueueSubscribe("service", "workers", func(m *nats.Msg) {
 		if string(m.Data) == request {
 			served <- struct{}{}
-		} else if asked++; asked <= total { // one for each of the bench
+		} else if asked++; asked == total/2 { // when the responders of the run are there
 			_ = conn.PublishRequest("service", answers.Subject, []byte(request)) // it would be missed below
 		}
 	}))
 	o.must(conn, conn.Flush())
-	s.run(workload.Case{System: workload.SystemNATS, Reply: true, GroupSize: 2}, loadOf("service", total))
-	for i := range total {
-		select {
-		case <-served:
-		case <-time.After(time.Minute):
-			t.Fatalf("the user's group has got %d of %d requests", i, total)
-		}
+	r, err := s.try(workload.Case{System: workload.SystemNATS, Reply: true, GroupSize: 2}, loadOf("service", total))
+	if o.must(r, err); !r.Has(finding.CodeOthersPublish) {
+		t.Errorf("reasons %q: want a stop at the user's request", r.Reasons)
+	}
+	select {
+	case <-served:
+	case <-time.After(time.Minute):
+		t.Fatal("the user's group has not got its request")
 	}
 	if n, _, err := answers.Pending(); n > 0 || err != nil {
 		t.Errorf("%d answers, %v; want none", n, err)

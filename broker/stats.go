@@ -76,11 +76,6 @@ type Loop struct {
 	endpoint.Wakeups
 }
 
-// Wakeup is another name of Loop.
-//
-// Deprecated: Use Loop.
-type Wakeup = Loop
-
 // Flow counts messages and payload bytes since the start of the broker. A delivery is one message
 // for one subscription.
 //

@@ -18,7 +18,6 @@ import (
 
 	"felix/internal/plan/grid"
 	"felix/internal/small/typo"
-	"felix/latencydemo/cases"
 )
 
 //go:embed profiles.yml
@@ -67,7 +66,7 @@ func LookupProfile(name string) (Profile, error) {
 
 // Model returns a model that estimates how long benchmark runs take, using the flow-control windows of the built-in
 // profiles.
-func Model() *cases.DurationModel {
+func Model() *grid.DurationModel {
 	profiles, _ := loadProfiles() // empty if the embedded file is broken; LookupProfile reports the error
 	transportByProfile := map[string]map[string]string{}
 	for name, profile := range profiles {
@@ -100,7 +99,7 @@ func GridNames() []string {
 
 // Grid returns a fresh copy of the named built-in grid. If the name is unknown, the error lists the valid names and
 // suggests the nearest one.
-func Grid(name string) (*cases.Grid, error) {
+func Grid(name string) (*grid.Grid, error) {
 	file, data, err := GridFile(name)
 	if err != nil {
 		return nil, err
@@ -129,7 +128,7 @@ func unknownGridError(name string, known []string) error {
 
 // ParseGrid parses a grid file, which may also use the built-in publisher layouts and profiles. An unknown
 // name is reported with its line number.
-func ParseGrid(name string, data []byte) (*cases.Grid, error) {
+func ParseGrid(name string, data []byte) (*grid.Grid, error) {
 	levels, err := sharedLevels()
 	if err != nil {
 		return nil, err
@@ -138,7 +137,7 @@ func ParseGrid(name string, data []byte) (*cases.Grid, error) {
 }
 
 // ReadGrid is like ParseGrid, but the grid has no cells until its method Choose has told it their server.
-func ReadGrid(name string, data []byte) (*cases.Grid, error) {
+func ReadGrid(name string, data []byte) (*grid.Grid, error) {
 	levels, err := sharedLevels()
 	if err != nil {
 		return nil, err
@@ -164,11 +163,6 @@ var gateYAML []byte
 
 // GateFileName is the file name under which the built-in gate appears in error messages.
 const GateFileName = "presets/gate.yml"
-
-// GateName is another name for GateFileName.
-//
-// Deprecated: Use GateFileName.
-const GateName = GateFileName
 
 // Gate returns the YAML text of the built-in gate, which package gate parses.
 func Gate() []byte { return slices.Clone(gateYAML) }

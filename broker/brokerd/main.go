@@ -19,7 +19,7 @@ import (
 	"syscall"
 	"time"
 
-	"felix/broker/metrics"
+	"felix/broker/internal/metrics"
 	"felix/broker/service"
 	"felix/internal/build"
 	"felix/internal/cli"

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"felix/internal/felix/settings"
-	"felix/internal/small/typo"
 )
 
 // Request holds the broker settings given on a command line. Its Options method combines them with the
@@ -103,8 +102,3 @@ func Hint(err error) string {
 	}
 	return ""
 }
-
-// Nearest returns the candidate that word most likely misspells, or "" if no candidate is close.
-//
-// Deprecated: Nearest is unrelated to running a broker. Errors in settings already suggest the nearest key.
-func Nearest(word string, candidates []string) string { return typo.Nearest(word, candidates) }

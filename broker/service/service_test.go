@@ -15,8 +15,8 @@ import (
 
 	"go.uber.org/goleak"
 
+	"felix/broker/internal/metrics"
 	"felix/broker/internal/stalltest"
-	"felix/broker/metrics"
 	"felix/broker/service"
 	"felix/client"
 	"felix/internal/felix/settings"

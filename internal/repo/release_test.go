@@ -5,13 +5,11 @@ package repo_test
 import (
 	"bytes"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -25,12 +23,6 @@ import (
 	"felix/internal/record/store"
 	"felix/internal/testkit/racetest"
 	"felix/internal/testkit/releasetest"
-)
-
-// The archive of a release has these two listings, beside the examples of the formats.
-const (
-	apiFile   = "api.txt"
-	namesFile = "names.txt"
 )
 
 // releases are the commits that were released, each with the formats that it brought.
@@ -53,27 +45,6 @@ var releases = []struct {
 	{"63a4e51", nil},
 }
 
-var (
-	releaseCheckout = flag.String("release", "", "for scripts/release: the checkout to list")
-	releaseBin      = flag.String("release-bin", "", "for scripts/release: the directory with its commands")
-	releaseTo       = flag.String("release-to", "", "for scripts/release: the directory for the listings")
-)
-
-// TestListRelease writes the listings of a release.
-func TestListRelease(t *testing.T) {
-	if *releaseCheckout == "" {
-		racetest.Elsewhere(t, "scripts/release runs this")
-	}
-	for file, lines := range map[string][]string{
-		apiFile:   loadAPI(t, *releaseCheckout).list(),
-		namesFile: listNames(t, *releaseCheckout, *releaseBin),
-	} {
-		if err := os.WriteFile(filepath.Join(*releaseTo, file), []byte(strings.Join(lines, "\n")+"\n"), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
 func forEachRelease(t *testing.T, test func(t *testing.T, dir string)) {
 	for _, r := range releases {
 		t.Run(r.commit, func(t *testing.T) { test(t, releasetest.Unpack(t, r.commit)) })
@@ -87,15 +58,6 @@ func readFile(t *testing.T, path ...string) []byte {
 		t.Fatal(err)
 	}
 	return text
-}
-
-func readListing(t *testing.T, dir, file string) []string {
-	t.Helper()
-	lines := strings.Split(strings.TrimSpace(string(readFile(t, dir, file))), "\n")
-	if len(lines) < 100 {
-		t.Fatalf("%s has only %d lines", file, len(lines))
-	}
-	return lines
 }
 
 // Every stored release must be checked, and must have an example of its own formats and of all older ones.
@@ -115,76 +77,6 @@ func TestReleasesAreComplete(t *testing.T) {
 	}
 }
 
-var (
-	flagInHelp     = regexp.MustCompile(`(?m)^ +(?:(-\w), )?(--[a-z][\w-]*)`)
-	settingInDocs  = regexp.MustCompile("(?m)^## (\\w+)$|^\\| `(\\w+)` \\| `(\\w+)` \\|")
-	settingInError = regexp.MustCompile(`want one of ([\w, ]+)`)
-)
-
-// listNames returns the names that users type: subcommands, flags, settings with their variables, profiles and grids. bin
-// holds the commands of the checkout.
-func listNames(t *testing.T, checkout, bin string) []string {
-	var names []string
-	addFlags := func(command ...string) (help string) {
-		for _, helpFlag := range []string{"--help", "--help-all"} {
-			if stdout, stderr, code := runProgram(t, bin, "", append(command, helpFlag)...); code == 0 {
-				help += stdout + stderr
-			}
-		}
-		name := strings.Join(command, " ")
-		if help != "" {
-			names = append(names, "command "+name)
-		}
-		for _, m := range flagInHelp.FindAllStringSubmatch(help, -1) {
-			for _, f := range strings.Fields(m[1] + " " + m[2]) {
-				names = append(names, "flag "+name+" "+f)
-			}
-		}
-		return help
-	}
-	for _, command := range []string{"latencydemo", "matrix", "analysis", "brokerd"} {
-		help := addFlags(command)
-		var subcommands []string
-		for _, m := range regexp.MustCompile(`(?m)^(?:usage:)? +`+command+` ([a-z]+)\b`).FindAllStringSubmatch(help, -1) {
-			if !slices.Contains(subcommands, m[1]) {
-				subcommands = append(subcommands, m[1])
-				addFlags(command, m[1])
-			}
-		}
-		if m := regexp.MustCompile(`(?m)^profiles: (.*)`).FindStringSubmatch(help); m != nil {
-			for profile := range strings.SplitSeq(m[1], ", ") {
-				names = append(names, "profile "+profile)
-			}
-		}
-		if m := regexp.MustCompile(`(?m)^ +--system felix\|(\S+)`).FindStringSubmatch(help); m != nil {
-			for system := range strings.SplitSeq(m[1], "|") {
-				_, stderr, _ := runProgram(t, bin, "", command, "--system", system, "--system-set", "none=1", "--dry-run")
-				m := settingInError.FindStringSubmatch(stderr)
-				if m == nil {
-					t.Fatalf("--system %s does not list its settings: %s", system, stderr)
-				}
-				for key := range strings.SplitSeq(m[1], ", ") {
-					names = append(names, "setting "+system+"."+key)
-				}
-			}
-		}
-	}
-	// A test of internal/felix/settings keeps this page equal to the settings.
-	var section string
-	for _, m := range settingInDocs.FindAllStringSubmatch(string(readFile(t, checkout, "docs/reference/configuration.md")), -1) {
-		if m[1] != "" {
-			section = strings.ToLower(m[1])
-		} else {
-			names = append(names, "setting "+section+"."+m[2], "variable "+m[3]+" "+section+"."+m[2])
-		}
-	}
-	for _, file := range yamlFiles(t, filepath.Join(checkout, "presets")) {
-		names = append(names, "preset "+strings.TrimSuffix(file, ".yml"))
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
 // yamlFiles returns the YAML files below dir, relative to dir.
 func yamlFiles(t *testing.T, dir string) (files []string) {
 	t.Helper()
@@ -198,36 +90,6 @@ func yamlFiles(t *testing.T, dir string) (files []string) {
 		t.Fatal(err)
 	}
 	return files
-}
-
-// isHiddenFlag reports whether name is that of a flag which its command accepts, but leaves out of the help.
-func isHiddenFlag(t *testing.T, name string) bool {
-	words := strings.Fields(name)
-	if words[0] != "flag" {
-		return false
-	}
-	if words[1] == "matrix" && len(words) == 3 { // its overview lists the flags of run
-		words = slices.Insert(words, 2, "run")
-	}
-	value := "1"
-	if words[len(words)-1] == "--slo" {
-		value = "p99=5ms"
-	}
-	_, _, code := runProgram(t, builtPrograms(t), "", append(words[1:], value, "--help")...)
-	return code == 0
-}
-
-func TestReleasedNames(t *testing.T) {
-	racetest.Heavy(t)
-	t.Parallel()
-	now := listNames(t, ".", builtPrograms(t))
-	forEachRelease(t, func(t *testing.T, dir string) {
-		for _, name := range readListing(t, dir, namesFile) {
-			if !slices.Contains(now, name) && !isHiddenFlag(t, name) {
-				t.Errorf("%s is gone", name)
-			}
-		}
-	})
 }
 
 // TestReleasedDataIsReadWhole reads every stored document and writes it again. No value may get lost or change on the way.

@@ -10,25 +10,20 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/testkit/racetest"
+	"felix/internal/testkit/releasetest"
 )
 
 // The last release's client works with today's broker, and the reverse.
 func TestLastReleaseOnTheWire(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
-	commit := releases[len(releases)-1].commit
-	if exec.CommandContext(t.Context(), "git", "cat-file", "-e", commit).Run() != nil {
-		racetest.Missing(t, "the git history, with the release "+commit)
-	}
-	// The old source is in a new directory each time, so no cache has it. It compiles faster without optimization.
+	today, old, dir := builtPrograms(t), releasetest.LastSource(t), t.TempDir()
 	const build = `peer=./internal/repo/testdata/outside/peer
-		mkdir -p "$2/source/$peer"
-		git archive "$1" go.mod go.sum broker client internal | tar -x -C "$2/source"
-		cp $peer/main.go "$2/source/$peer"
+		cp $peer/main.go "$1/$peer"
 		go build -ldflags='-s -w' -o "$2/new/" $peer
-		go -C "$2/source" build -buildvcs=false -ldflags='-s -w' -gcflags='felix/...=-N -l -dwarf=false' -o "$2/old/" $peer ./broker/brokerd`
-	dir, today := t.TempDir(), builtPrograms(t)
-	if out, err := exec.CommandContext(t.Context(), "bash", "-ec", build, "build", commit, dir).CombinedOutput(); err != nil {
+		go -C "$1" build "${@:3}" -o "$2/old/" $peer ./broker/brokerd`
+	args := append([]string{"-ec", build, "build", old, dir}, oldBuildFlags...)
+	if out, err := exec.CommandContext(t.Context(), "bash", args...).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	const want = `in the future: true

@@ -19,7 +19,7 @@ type Grid struct {
 	Name   string                 `json:"name"`
 	Why    string                 `json:"why"`    // the question that the grid can answer
 	Trials int                    `json:"trials"` // number of runs per case
-	Cells  []workload.PlannedCase `json:"cells"`  // the cases, in file order; package cases has released this name
+	Cells  []workload.PlannedCase `json:"cells"`  // the cases, in file order
 	// Digest identifies what is measured: the SHA-256, in hex, of the keys and sizes of all cases. It does not
 	// depend on the order of the cases or the number of trials.
 	Digest string `json:"digest"`

@@ -1,4 +1,4 @@
-// Package releasetest unpacks what scripts/release has stored of each release: its names, and an example of every format.
+// Package releasetest unpacks the source of the last release, and the examples of the formats that scripts/release has stored.
 package releasetest
 
 import (
@@ -7,15 +7,38 @@ import (
 	"errors"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
+
+	"felix/internal/testkit/racetest"
 )
+
+// Last is the last release, whether it has an archive or not. scripts/last-release reads this line.
+const Last = "63a4e517"
+
+// LastSource returns a temporary directory with the files of the last release. It needs the git history.
+func LastSource(t testing.TB) string {
+	t.Helper()
+	root, dir := filepath.Join(archives(), "../../../.."), t.TempDir()
+	if exec.CommandContext(t.Context(), "git", "-C", root, "cat-file", "-e", Last).Run() != nil {
+		racetest.Missing(t, "the git history, with the release "+Last)
+	}
+	archive := filepath.Join(t.TempDir(), Last+suffix)
+	if out, err := exec.CommandContext(t.Context(), "git", "-C", root, "archive", "-1", "-o", archive, Last).CombinedOutput(); err != nil {
+		t.Fatalf("git archive: %v\n%s", err, out)
+	}
+	if err := extract(archive, dir, "*"); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
 
 const suffix = ".tar.gz"
 
-// archives returns the directory that has one archive for each release.
+// archives returns the directory that has an archive for each release that brought a format.
 func archives() string {
 	_, self, _, _ := runtime.Caller(0)
 	return filepath.Join(filepath.Dir(self), "../../repo/testdata/releases")

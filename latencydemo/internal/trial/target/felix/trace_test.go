@@ -2,6 +2,8 @@ package felix
 
 import (
 	"context"
+	"crypto/ed25519"
+	"errors"
 	"fmt"
 	"net"
 	"sync"
@@ -9,8 +11,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quic-go/quic-go/testutils/simnet"
+
 	"felix/broker"
-	"felix/broker/brokertest"
 	"felix/client"
 	"felix/internal/felix/transport"
 	"felix/internal/felix/wire"
@@ -44,6 +47,62 @@ type simulated struct {
 
 const simulatedFanout, simulatedBatches = 3, 20
 
+var simulatedStream = broker.Scope{Tenant: "t1", Namespace: "default", Stream: "demo"}
+
+// serveSimulated runs a broker on a simulated network, and returns what its clients need to reach it.
+func serveSimulated(t *testing.T, cfg broker.Config) (reach client.Config, stop func()) {
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	sim := &simnet.Simnet{Router: &simnet.PerfectRouter{}}
+	hosts := make(chan net.PacketConn, 9) // the network needs all of them before it starts
+	for i := range cap(hosts) {
+		hosts <- sim.NewEndpoint(&net.UDPAddr{IP: net.IPv4(1, 0, 0, byte(1+i)), Port: 5000}, simnet.NodeBiDiLinkSettings{Latency: hop})
+	}
+	nextHost := transport.Config{ListenPacket: func(string, string) (net.PacketConn, error) { return <-hosts, nil }}
+
+	tenant := simulatedStream.Tenant
+	public, key, err := ed25519.GenerateKey(nil)
+	must(err)
+	jwks, err := broker.JWKS(public, "k1")
+	must(err)
+	token, err := broker.MintToken(key, "k1", tenant, []string{"stream.publish:stream:*", "stream.subscribe:stream:*"}, time.Now(), time.Hour)
+	must(err)
+	cfg.Streams = []broker.Scope{simulatedStream}
+	cfg.Verifier, err = broker.NewKeyring(map[string][]byte{tenant: jwks})
+	must(err)
+	b, err := broker.New(cfg)
+	must(err)
+
+	certPEM, keyPEM, err := transport.DevelopmentCertificate(time.Now())
+	must(err)
+	serverTLS, err := transport.ServerTLS(certPEM, keyPEM)
+	must(err)
+	clientTLS, err := transport.ClientTLS(transport.ClientTLSOptions{CAPEM: certPEM})
+	must(err)
+	listener, err := transport.Listen("1.0.0.1:5000", serverTLS, nextHost)
+	must(err)
+	served := make(chan error, 1)
+	go func() { served <- b.Serve(context.Background(), listener) }()
+	stop = sync.OnceFunc(func() {
+		if err := errors.Join(b.Close(), <-served, listener.Close()); err != nil {
+			t.Error(err)
+		}
+		sim.Close()
+		if live := b.Stats().LiveBatches; live != 0 {
+			t.Errorf("%d batches are still held after Close", live)
+		}
+	})
+	t.Cleanup(stop)
+	return client.Config{
+		Addr: listener.Addr().String(), TLS: clientTLS, Tenant: tenant, Token: token, Transport: nextHost,
+		PublishConnPool: 1, PublishStreamsPerConn: 1, EventConnPool: 1,
+	}, stop
+}
+
 // On a simulated network only the link takes time. So each stage is known to the nanosecond, and a gap between two
 // stages would show.
 func TestStagesSumToEndToEnd(t *testing.T) {
@@ -65,13 +124,11 @@ func TestStagesSumToEndToEnd(t *testing.T) {
 func (c simulated) run(t *testing.T) []tracing.Journey {
 	clock, ctx := clock.New(), t.Context()
 	pub, mid, sub := testTracer(t, uint64(c.every)), testTracer(t, uint64(c.every)), testTracer(t, uint64(c.every))
-	n := brokertest.Start(t, broker.Config{Trace: brokerTrace{mid, clock}, SubscriberQueuePolicy: broker.PolicyBlock}, brokertest.Options{Latency: hop})
+	reach, stop := serveSimulated(t, broker.Config{Trace: brokerTrace{mid, clock}, SubscriberQueuePolicy: broker.PolicyBlock})
 	dial := func(trace client.Trace) *client.Client {
-		cl, err := client.Dial(ctx, client.Config{
-			Addr: n.Addr, TLS: n.TLS, Tenant: brokertest.Tenant, Token: n.Token(), Encoding: c.encoding, SubQueuePolicy: c.policy,
-			PublishConnPool: 1, PublishStreamsPerConn: 1, EventConnPool: 1, Trace: trace,
-			Transport: transport.Config{ListenPacket: func(string, string) (net.PacketConn, error) { return n.Host(), nil }},
-		})
+		cfg := reach
+		cfg.Encoding, cfg.SubQueuePolicy, cfg.Trace = c.encoding, c.policy, trace
+		cl, err := client.Dial(ctx, cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -92,7 +149,7 @@ func (c simulated) run(t *testing.T) []tracing.Journey {
 			t.Error(err)
 		}
 	}
-	n.Close()
+	stop()
 	journeys, _, _ := tracing.Join(uint64(c.every), pub.Result(), mid.Result(), sub.Result())
 	return journeys
 }
@@ -114,7 +171,7 @@ func (c simulated) publish(t *testing.T, publisher *client.Client, clock *clock.
 	}
 	for range simulatedBatches {
 		sender.Stamp(0, payloads, clock.Now(), clock.Now())
-		if _, err := p.Publish(t.Context(), brokertest.Demo, payloads, wire.AckNone); err != nil {
+		if _, err := p.Publish(t.Context(), simulatedStream, payloads, wire.AckNone); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(3 * hop)
@@ -125,7 +182,7 @@ func (c simulated) publish(t *testing.T, publisher *client.Client, clock *clock.
 func (c simulated) subscribe(t *testing.T, subscriber *client.Client, tracer *tracing.Tracer, clock *clock.Clock) (wait func()) {
 	var all sync.WaitGroup
 	for i := range simulatedFanout {
-		s, err := subscriber.Subscribe(t.Context(), brokertest.Demo, client.SubscribeOptions{Start: wire.Start{Kind: wire.StartEarliest}})
+		s, err := subscriber.Subscribe(t.Context(), simulatedStream, client.SubscribeOptions{Start: wire.Start{Kind: wire.StartEarliest}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -47,7 +47,7 @@ func TestExpiryWhileConnected(t *testing.T) {
 			after(t, n, cfg)
 		})
 	}
-	faults.Run(t, "broker/brokertest", map[string]func(*testing.T){
+	faults.Run(t, "broker/internal/brokertest", map[string]func(*testing.T){
 		"a token expires while it is in use": func(t *testing.T) {
 			inUse(t, 2*time.Hour, func(t *testing.T, n *Net, cfg client.Config) {
 				_, err := client.Dial(context.Background(), cfg)

@@ -27,7 +27,7 @@ const waitTimeout = time.Minute
 //
 //	s := n.Control(n.Dial())
 //	s.PublishAcked(1, Demo, "hello")
-//	s.Want(PublishAck{RequestID: 1, OK: true})
+//	s.Want(wire.PublishAck{RequestID: 1, OK: true})
 type Stream struct {
 	TB testing.TB
 	// Exactly one of Bidi, Send and Uni is set.
@@ -47,7 +47,7 @@ func (s *Stream) Raw(b []byte) {
 }
 
 // Message writes a JSON message.
-func (s *Stream) Message(m Message) {
+func (s *Stream) Message(m wire.Message) {
 	s.TB.Helper()
 	s.Raw(wire.AppendMessage(nil, m))
 }
@@ -109,7 +109,7 @@ func Bytes(payloads []string) [][]byte {
 }
 
 // Frame reads one frame of any kind. It blocks until the frame has arrived.
-func (s *Stream) Frame() (Header, []byte, error) {
+func (s *Stream) Frame() (wire.Header, []byte, error) {
 	return wire.ReadFrame(s.Recv, wire.DefaultMaxFrameBytes)
 }
 
@@ -138,7 +138,7 @@ func (s *Stream) Next() any {
 }
 
 // Batch reads one frame from an event stream, and returns the published messages in it.
-func (s *Stream) Batch() (EventBatch, error) {
+func (s *Stream) Batch() (wire.EventBatch, error) {
 	h, body, err := s.Frame()
 	if err != nil {
 		return wire.EventBatch{}, err

@@ -22,6 +22,7 @@ func inheritedBy(root *yaml.Node) (d draft, err error) {
 		return d, err
 	}
 	common := verdict.Margin{Fail: verdict.DefaultFailMargin, Pass: verdict.DefaultPassMargin}
+	d.FailMargin, d.PassMargin = nil, nil // they are those of common, and give way to the one that a file names
 	d.inheritedMargins, err = parseMargins(&d.Margins, common, nil)
 	return d, err
 }

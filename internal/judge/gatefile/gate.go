@@ -212,10 +212,8 @@ func (f *draft) spec(now time.Time) (verdict.Spec, error) {
 	for _, m := range f.Metrics {
 		s.Metrics = append(s.Metrics, metricOf(m))
 	}
-	common := verdict.Margin{
-		Fail: cmp.Or(s.FailMargin, verdict.DefaultFailMargin),
-		Pass: cmp.Or(s.PassMargin, verdict.DefaultPassMargin),
-	}
+	common := margin{Fail: f.FailMargin, Pass: f.PassMargin}.over(verdict.Margin{Fail: verdict.DefaultFailMargin, Pass: verdict.DefaultPassMargin})
+	s.FailMargin, s.PassMargin = common.Fail, common.Pass
 	if s.Margins, err = parseMargins(&f.Margins, common, f.inheritedMargins); err != nil {
 		return s, err
 	}

@@ -135,6 +135,9 @@ waivers: [{metric: p50_ns, cell: c, ceiling: 0.3, reason: known, expiry: 2027-01
 func TestFileWithoutGridsChangesTheDefault(t *testing.T) {
 	for text, change := range map[string]func(*gatefile.Gate){
 		"on_inconclusive: fail":       func(g *gatefile.Gate) { g.Spec.Inconclusive = verdict.FailInconclusive },
+		"fail_margin: 15%":            func(g *gatefile.Gate) { g.Spec.FailMargin, g.Spec.PassMargin = 0.15, 0.15 },
+		"fail_margin: 8%":             func(g *gatefile.Gate) { g.Spec.FailMargin = 0.08 },
+		"pass_margin: 3%":             func(g *gatefile.Gate) { g.Spec.FailMargin, g.Spec.PassMargin = 0.03, 0.03 },
 		"memory: false":               func(g *gatefile.Gate) { g.Spec.Memory = false },
 		"guards: []":                  func(g *gatefile.Gate) { g.Spec.Guards = nil },
 		"scouts: ci-scouts":           func(g *gatefile.Gate) { g.DefaultScouts = false },

@@ -77,12 +77,21 @@ func parseMargin(n *yaml.Node, gate verdict.Margin) (verdict.Margin, error) {
 		return verdict.Margin{}, err
 	case m.Fail == nil && m.Pass == nil:
 		return verdict.Margin{}, fmt.Errorf("line %d: margins: want a share such as 20%%, or fail and pass", n.Line)
-	case m.Fail == nil:
-		return verdict.Margin{Fail: min(gate.Fail, float64(*m.Pass)), Pass: float64(*m.Pass)}, nil
-	case m.Pass == nil:
-		return verdict.Margin{Fail: float64(*m.Fail), Pass: max(gate.Pass, float64(*m.Fail))}, nil
 	}
-	return verdict.Margin{Fail: float64(*m.Fail), Pass: float64(*m.Pass)}, nil
+	return m.over(gate), nil
+}
+
+// over completes m from other margins. One that is taken from them gives way, so that the pass margin is never the smaller.
+func (m margin) over(other verdict.Margin) verdict.Margin {
+	switch {
+	case m.Fail == nil && m.Pass == nil:
+		return other
+	case m.Fail == nil:
+		return verdict.Margin{Fail: min(other.Fail, float64(*m.Pass)), Pass: float64(*m.Pass)}
+	case m.Pass == nil:
+		return verdict.Margin{Fail: float64(*m.Fail), Pass: max(other.Pass, float64(*m.Fail))}
+	}
+	return verdict.Margin{Fail: float64(*m.Fail), Pass: float64(*m.Pass)}
 }
 
 func parseLimits(n *yaml.Node) ([]absolute.Limit, error) {

@@ -41,6 +41,7 @@ limits:
 `)
 	want := verdict.Spec{
 		Now: now, Metrics: []runrecord.Metric{runrecord.P99, runrecord.CPUSecondsPerGB},
+		FailMargin: verdict.DefaultFailMargin, PassMargin: verdict.DefaultPassMargin,
 		Margins: verdict.Margins{
 			runrecord.P99: {Fail: 0.2, Pass: 0.3}, runrecord.PeakRSSBytes: {Fail: 0.25, Pass: 0.25},
 			runrecord.P50: {Fail: 0.15, Pass: 0.15}, runrecord.CPUSecondsPerGB: {Fail: 0.04, Pass: 0.04},

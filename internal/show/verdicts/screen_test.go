@@ -231,6 +231,19 @@ func TestOneFigureForOneEffect(t *testing.T) {
 	}
 }
 
+// The remarks that end the page were also among the folded ones.
+func TestMarkdownEndsWithItsRemarksOnce(t *testing.T) {
+	r := verdicts.Of(gate.TwoArms{Verdict: passOf(defaultCases)})
+	r.Screen.Closing = []display.Remark{{Label: "repeat", Text: "matrix ab", Command: true}, {Label: "to accept", Text: "many", Detail: true}}
+	var md strings.Builder
+	if err := r.WriteMarkdown(&md); err != nil {
+		t.Fatal(err)
+	}
+	if got := []int{strings.Count(md.String(), "**repeat**"), strings.Count(md.String(), "**to accept**")}; !slices.Equal(got, []int{1, 1}) {
+		t.Errorf("the remarks stand %v times in:\n%s", got, &md)
+	}
+}
+
 // Four pairs have a range, but no 95 % interval.
 func TestScreenHasNoIntervalOfTooFewPairs(t *testing.T) {
 	v := passOf([]string{"payload=256"})

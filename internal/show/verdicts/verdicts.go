@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"slices"
 
 	"felix/internal/judge/explain"
 	"felix/internal/judge/gate"
@@ -79,7 +80,9 @@ func (r Report) WriteMarkdown(w io.Writer) error {
 			return err
 		}
 	}
-	if r.Screen.MarkdownBody(&tables); tables.Len() > 0 {
+	folded := r.Screen
+	folded.Closing = slices.DeleteFunc(slices.Clone(folded.Closing), func(c display.Remark) bool { return !c.Detail }) // the others end the page
+	if folded.MarkdownBody(&tables); tables.Len() > 0 {
 		fmt.Fprintf(&page, "\n<details><summary>All metrics</summary>\n%s\n</details>\n", &tables)
 	}
 	_, err := io.WriteString(w, page.String()+markdownClosing(r.Screen))

@@ -82,8 +82,8 @@ var missingOn = map[string]string{
 func (g *gated) writePlannedGate(w io.Writer) {
 	failPercent := 100 * g.x.Spec.FailMargin
 	passPercent := 100 * g.x.Spec.PassMargin
-	fmt.Fprintf(w, "gate       %s: fails if head is significantly more than %v %% worse,\n", g.x.Gate, failPercent)
-	fmt.Fprintf(w, "           passes if significantly less than %v %% (alpha %v, %s)\n", passPercent, g.x.Spec.Alpha, phrase.Count(g.draft.Tests, "test"))
+	fmt.Fprintf(w, "gate       %s: fails if head is significantly more than %.4g %% worse,\n", g.x.Gate, failPercent)
+	fmt.Fprintf(w, "           passes if significantly less than %.4g %% (alpha %v, %s)\n", passPercent, g.x.Spec.Alpha, phrase.Count(g.draft.Tests, "test"))
 	fmt.Fprintf(w, "           for a rate, these margins are %s and %s\n",
 		verdict.MarginText(runrecord.DeliveredBytesPerSec, g.x.Spec.FailMargin),
 		verdict.MarginText(runrecord.DeliveredBytesPerSec, g.x.Spec.PassMargin))

@@ -102,7 +102,7 @@ func profilesNamed(resultsDir, name string, say load.Say) ([]string, error) {
 	if len(profiles) > 0 {
 		return profiles, nil
 	}
-	s, err := load.Whole(resultsDir, name, say)
+	s, err := load.Profiled(resultsDir, name, say)
 	switch {
 	case err == nil:
 		profiles = profilesOfRuns(s)

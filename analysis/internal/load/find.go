@@ -172,17 +172,26 @@ func FindSides(root string, names []string, say Say) (sides []Found, err error) 
 
 // Whole is Find for a subcommand that cannot select a state. A commit refers to all of the session that measured it.
 func Whole(root, name string, say Say) (*store.Session, error) {
-	s, err := lookup.Finder{Root: root, Joins: true, Say: say}.Session(name)
+	return whole(lookup.Finder{Root: root, Joins: true, Say: say}, name)
+}
+
+// Profiled is Whole for a subcommand that reads profiles.
+func Profiled(root, name string, say Say) (*store.Session, error) {
+	return whole(lookup.Finder{Root: root, Joins: true, Profiles: true, Say: say}, name)
+}
+
+func whole(finder lookup.Finder, name string) (*store.Session, error) {
+	s, err := finder.Session(name)
 	if err == nil {
 		return s, nil
 	}
 	if strings.Contains(name, "@") {
-		finder := lookup.Finder{Root: root, Joins: true, Say: SayNothing}
+		finder.Say = SayNothing
 		if found, err := finder.State(name); err == nil && found.State != "" {
 			return nil, cli.Usagef("compare, explain A B and report take SESSION@STATE", "%s: want a whole session, without @STATE", name)
 		}
 	}
-	return orPart(root, name, err)
+	return orPart(finder.Root, name, err)
 }
 
 // orPart returns the run or the file that a name refers to, after the search for a session has failed with noSession.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -56,6 +57,15 @@ func (c candidate) settlesOthers() bool {
 	}
 	text, err := os.ReadFile(filepath.Join(c.session.Dir, store.ExperimentFile))
 	return err == nil && json.Unmarshal(text, &experiment) == nil && experiment.Settles != nil
+}
+
+// isProfiled reports whether c is a session of latencydemo with a profiled run. A comparison keeps such runs apart from its records.
+func (c candidate) isProfiled() bool {
+	if c.session.Kind != store.SessionKindSingle {
+		return false
+	}
+	profiles, _ := fs.Glob(os.DirFS(c.session.RunDir("")), "*/*.pprof") // the pattern is valid
+	return len(profiles) > 0
 }
 
 // statesOf returns the states that a session measured. The records name the build of the bench, unless a comparison has

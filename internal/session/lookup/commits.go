@@ -73,6 +73,23 @@ func withCommit(sessions []*store.Session, w wanted, withStates bool) (matches [
 	return matches
 }
 
+// ordinary leaves out investigations, whose trials are too short, and profiled runs, which are slowed. A commit refers to those
+// only if it has no other session, and never as a side of a comparison.
+func (f Finder) ordinary(w wanted, all []candidate) ([]candidate, error) {
+	isOther := func(c candidate) bool { return c.isProfiled() || c.session.Grid != nil && c.session.Grid.Adaptive }
+	if f.Profiles {
+		isOther = func(c candidate) bool { return !c.isProfiled() }
+	}
+	switch kept := slices.DeleteFunc(slices.Clone(all), isOther); {
+	case len(kept) > 0:
+		return kept, nil
+	case len(f.Beside) > 0 || f.seen != nil:
+		return nil, fmt.Errorf("%w: %s has only investigations and profiled runs, which you can name by their ids: %s",
+			store.ErrNoSession, w, list(all))
+	}
+	return all, nil
+}
+
 // measuredAncestor returns a clause that names the nearest ancestor of commit that one of the sessions has measured, or "".
 func measuredAncestor(sessions []*store.Session, commit string) string {
 	measured := map[string]bool{} // commits and trees

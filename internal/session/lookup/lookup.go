@@ -40,6 +40,8 @@ type Finder struct {
 	Say   func(format string, args ...any) // tells the user how a name was understood
 	// Beside is what the other side of a comparison may be. Of several sessions, the newest with its cases is then meant.
 	Beside []Found
+	// Profiles makes a commit refer to its profiled sessions before others. See ordinary.
+	Profiles bool
 
 	withStates bool
 	seen       func(candidate) // if set, it is called with each one that could be chosen
@@ -123,6 +125,10 @@ func (f Finder) find(name string) (Found, error) {
 	}
 	w := wanted{id: commit, onlyDirty: onlyDirty}
 	if measured := withCommit(sessions, w, f.withStates); len(measured) > 0 {
+		measured, err := f.ordinary(w, measured)
+		if err != nil {
+			return Found{}, err
+		}
 		return f.choose(w.String(), measured)
 	}
 	var ancestor string

@@ -1,6 +1,7 @@
 package lookup_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -33,6 +34,7 @@ func TestNames(t *testing.T) {
 		run("tag", "--no-sign", tag)
 		return run("rev-parse", "HEAD")
 	}
+	c0 := commit("v0")
 	c1, c2, c3, c4, c5 := commit("release/1"), commit("20260101"), commit("v3"), commit("v4"), commit("v5")
 	unmeasured := commit("20260102")
 	shortTag := unmeasured[:3] // was taken for the beginning of the id, and so for no tag
@@ -67,6 +69,18 @@ func TestNames(t *testing.T) {
 	add("hex", c4[:10], "g", nil)
 	add("begins", "gri", "g", nil)
 	add(shortTag+"-other", "", "g", nil)
+	for dir, commit := range map[string]string{"investigated": c1, "only-investigated": c0} {
+		s := add(dir, "", "suspects", &store.Revision{Commit: commit})
+		s.Grid.Adaptive = true
+		if err := store.WriteSession(s.Dir, s); err != nil {
+			t.Fatal(err)
+		}
+	}
+	profiled := add("profiled", "", "g", &store.Revision{Commit: c1})
+	profiled.Kind, profiled.Grid = store.SessionKindSingle, nil
+	if err := errors.Join(store.WriteSession(profiled.Dir, profiled), os.MkdirAll(filepath.Join(profiled.RunDir("r"), "broker.cpu.pprof"), 0o700)); err != nil {
+		t.Fatal(err)
+	}
 	ab := add("pairs", "trial", "", &store.Revision{Commit: c5})
 	const record = `{"schema":"felix.run/1","run_id":%[1]q,"arm":%[1]q,"build":{"commit":%[2]q}}` + "\n"
 	records := fmt.Sprintf(record, "base", strings.Repeat("a", 40)) + fmt.Sprintf(record, "head", c5)
@@ -82,6 +96,10 @@ func TestNames(t *testing.T) {
 	}{
 		{name: "release/1", want: "clean@", said: "(edited, commit " + c1[:9] + "-DIRTY)"},
 		{name: c1[:7], want: "clean@"},
+		{name: c1[:7], finder: lookup.Finder{Joins: true}, want: "clean@"},
+		{name: c1[:7], finder: lookup.Finder{Profiles: true}, want: "profiled@"},
+		{name: "v0", want: "only-investigated@"},
+		{name: "v0", finder: lookup.Finder{Beside: []lookup.Found{{Session: ab}}}, want: "has only investigations and profiled runs"},
 		{name: "HEAD~5", want: "clean@", said: "HEAD~5 is commit " + c1[:12]},
 		{name: "20260101", want: "again@", said: "(first, "},
 		{name: "20260101", finder: lookup.Finder{Exactly: true}, want: "was measured 2 times"},

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/judge/gate"
 	"felix/internal/record/store"
 	"felix/internal/testkit/racetest"
@@ -41,7 +43,7 @@ func TestABJudgesAnotherRepository(t *testing.T) {
 		{2, "head: commit", []string{"usual", "broken"}},
 		{125, "head: commit", []string{"usual", "broken", "--bisect-exit"}},
 		{2, "no such commit: nowhere", []string{"usual", "nowhere"}},
-		{2, "--repo needs two commits", []string{"usual"}},
+		{2, "--repo needs a commit as BASE", []string{"--head", "usual"}},
 		{2, "--arm cannot be used with --repo", []string{"usual", "slow", "--arm", "a:"}},
 	} {
 		code, stdout, stderr := b.ab("ab", append(flags, tt.args...)...)
@@ -72,5 +74,35 @@ func TestABJudgesAnotherRepository(t *testing.T) {
 	}
 	if code, _, stderr := b.ab("ab", "--serve", "x", "one", "two"); code != 2 || !strings.Contains(stderr, "--serve needs --repo") {
 		t.Errorf("--serve alone: exit code %d:\n%s", code, stderr)
+	}
+}
+
+// Without a head, the working tree was left out in silence, so uncommitted work of any cost passed.
+func TestABJudgesTheWorkingTreeOfAnotherRepository(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	b := newBench(t, "FAKE_AB=none")
+	r := newRepo(b)
+	r.write("speed", "usual\n")
+	r.commit("usual")
+	r.write("page", "new")
+	r.commit("page")
+	r.write("speed", "slow\n")
+	flags := []string{
+		"--repo", r.dir, "--build", "cp speed built", "--serve", "./server {port}", "--system", "nats", "--bin", executable(t),
+		"--gate", b.gateFile(oneCell), "--no-explain",
+	}
+	const leftOut = "without the uncommitted changes in 1 file"
+	type answer struct {
+		Code    int
+		LeftOut bool
+	}
+	for sides, want := range map[string]answer{
+		"main": {Code: 1}, "usual...": {Code: 1}, "usual...HEAD": {LeftOut: true}, "usual main": {LeftOut: true}, "page usual": {},
+	} {
+		code, stdout, stderr := b.ab("ab", append(flags, strings.Fields(sides)...)...)
+		if diff := cmp.Diff(want, answer{code, strings.Contains(stdout, leftOut)}); diff != "" {
+			t.Errorf("%s (-want +got):\n%s%s%s", sides, diff, stdout, stderr)
+		}
 	}
 }

@@ -12,6 +12,11 @@ const sessionsAnywhere = "**/2???????T??????Z-*/**"
 // belowResults begins with a wildcard, because git add fails if a pattern names an ignored directory, even to exclude it.
 const belowResults = "[r]esults/**"
 
+// WithoutSessions returns git's pathspecs for all files of a repository but its stored sessions.
+func WithoutSessions() []string {
+	return []string{":/", ":(top,exclude,glob)" + belowResults, ":(top,exclude,glob)" + sessionsAnywhere}
+}
+
 // TreesOfWork returns the ids that git's tree would have if the working tree around dir were committed: first with the tracked
 // files, and then with the new ones too, if there are any. Sessions do not count. It leaves out what git cannot tell in time.
 func TreesOfWork(dir string) (trees []string) {
@@ -31,7 +36,7 @@ func TreesOfWork(dir string) (trees []string) {
 			}
 		}
 		for _, which := range []string{"--update", "--all"} {
-			if _, err := quick.Run("add", which, "--", ".", ":(exclude,glob)"+belowResults, ":(exclude,glob)"+sessionsAnywhere); err != nil {
+			if _, err := quick.Run(append([]string{"add", which, "--"}, WithoutSessions()...)...); err != nil {
 				return err
 			}
 			tree, err := index.treeWithoutSessions()

@@ -55,8 +55,8 @@ func RevisionOf(t deployment.Target) *store.Revision {
 	}
 	r := describeCommit(t.Dir(), "HEAD")
 	if r != nil {
-		changes, err := git.Runner{Dir: t.Dir(), Timeout: git.QueryTimeout}.Run("status", "--porcelain", "--untracked-files=no",
-			"--", ":/", ":(top,exclude)results", ":(top,exclude,glob)**/2???????T??????Z-*/**")
+		status := append([]string{"status", "--porcelain", "--untracked-files=no", "--"}, build.WithoutSessions()...)
+		changes, err := git.Runner{Dir: t.Dir(), Timeout: git.QueryTimeout}.Run(status...)
 		r.Dirty = changes != "" || err != nil // a tree that was not seen is not known to be clean
 		r.Trees = build.TreesOfWork(t.Dir())
 	}

@@ -69,6 +69,8 @@ type Experiment struct {
 
 	// Behind says that base has commits which head lacks, or is "".
 	Behind string `json:"behind,omitempty"`
+	// Uncommitted counts the files in which the working tree differed from head, if that was named and was the checked-out commit.
+	Uncommitted int `json:"uncommitted,omitempty"`
 
 	// Fitted says what was taken out of the cost cases, because the arms cannot run it.
 	Fitted []string `json:"fitted,omitempty"`
@@ -352,6 +354,10 @@ func (x *Experiment) withNotes(v verdict.Verdict) TwoArms {
 	note := func(text string) { v.Notes = append(v.Notes, verdict.Reason{}.Saying("%s", text)) }
 	for _, text := range x.Fitted {
 		note(text)
+	}
+	if x.Uncommitted > 0 {
+		v.Seen = slices.Insert(v.Seen, 0, verdict.Reason{}.Saying(
+			"head is a commit, without the uncommitted changes in %s: name no head to judge the working tree", phrase.Count(x.Uncommitted, "file")))
 	}
 	if x.Behind != "" {
 		v.Seen = slices.Insert(v.Seen, 0, verdict.Reason{}.Saying("%s", x.Behind))

@@ -35,10 +35,13 @@ func (r Repo) Commit(ref string) (string, error) {
 		"--repo %s: %w: %s", r.Dir, ErrNoSuchCommit, ref)
 }
 
-// Build clones the repository into dir, checks out commit and runs r.Command in the clone. The
+// Build clones the repository into dir, checks out commit, adds work and runs r.Command in the clone. The
 // clone shares its git objects with the original repository, which is not modified.
-func (r Repo) Build(ctx context.Context, commit, dir string) (runrecord.Build, error) {
+func (r Repo) Build(ctx context.Context, commit string, work Work, dir string) (runrecord.Build, error) {
 	treeID, err := r.cloneAt(commit, dir)
+	if err == nil && !work.IsZero() {
+		treeID, err = work.copyTo(dir)
+	}
 	if err != nil {
 		return runrecord.Build{}, err
 	}
@@ -47,13 +50,13 @@ func (r Repo) Build(ctx context.Context, commit, dir string) (runrecord.Build, e
 			return runrecord.Build{}, ctx.Err()
 		}
 		return runrecord.Build{}, cli.Usagef("choose a commit that builds, or correct --build",
-			"commit %s does not build with %q: %w: %s",
-			phrase.ShortHash(commit), secret.Command(r.Command), err,
+			"commit %s%s does not build with %q: %w: %s",
+			phrase.ShortHash(commit), work.Clause(), secret.Command(r.Command), err,
 			lastLines(secret.Hide(string(out), "--build", r.Command), maxBuildErrorLines))
 	}
 	return runrecord.Build{
 		Commit:     &commit,
-		Dirty:      new(false),
+		Dirty:      new(len(work.Changed) > 0),
 		TreeDigest: &treeID,
 		Source:     "git",
 		Optimized:  true,

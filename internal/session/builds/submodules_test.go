@@ -46,7 +46,7 @@ func TestBuildChecksOutSubmodules(t *testing.T) {
 			t.Fatal(err)
 		}
 		dir := filepath.Join(t.TempDir(), "clone")
-		if _, err := r.Build(t.Context(), commit, dir); err != nil {
+		if _, err := r.Build(t.Context(), commit, Work{}, dir); err != nil {
 			return "", err
 		}
 		built, err := os.ReadFile(filepath.Join(dir, "built"))

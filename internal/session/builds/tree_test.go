@@ -49,7 +49,7 @@ func TestBuildHasTheWholeTree(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			clone, old := incompleteClone(t, tt.script)
 			dir := filepath.Join(t.TempDir(), "server")
-			_, err := Repo{Dir: clone, Command: "git log --oneline"}.Build(t.Context(), old, dir)
+			_, err := Repo{Dir: clone, Command: "git log --oneline"}.Build(t.Context(), old, Work{}, dir)
 			got, _ := os.ReadFile(filepath.Join(dir, "latencydemo/word.go"))
 			if diff := cmp.Diff(tt.want, string(got)); diff != "" || (err != nil) != (tt.want == "") {
 				t.Errorf("error %v, and the file (-want +got):\n%s", err, diff)

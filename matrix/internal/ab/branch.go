@@ -34,6 +34,20 @@ func (o *Options) moveToBranchPoint() (err error) {
 	return err
 }
 
+// noteUncommitted counts the changed files if the user has named as head the commit that is checked out, and so leaves them out.
+func (p *planner) noteUncommitted() error {
+	repo, head := builds.Repo{Dir: p.opts.Repo}, p.Arms.Head()
+	if p.opts.Head == "" || p.opts.headSession != nil {
+		return nil
+	}
+	if checkedOut, _ := repo.Commit("HEAD"); checkedOut == "" || checkedOut != cmp.Or(head.Commit, head.Source.Commit) {
+		return nil
+	}
+	work, err := repo.Work()
+	p.Uncommitted = len(work.Changed)
+	return err
+}
+
 // noteMissingCommits says if base has commits that head lacks, whose gains would pass for losses of head.
 func (p *planner) noteMissingCommits() error {
 	commitOf := func(a *engine.Arm) string { return cmp.Or(a.Commit, a.Source.Commit) }

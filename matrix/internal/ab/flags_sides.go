@@ -103,12 +103,17 @@ func (o *Options) resolve(a *engine.Arm, f ArmFlags) (err error) {
 	return err
 }
 
-// resolveBuild sets a.Source and, with --repo, a.Commit.
+// resolveBuild sets a.Source and, with --repo, a.Commit and a.Work.
 func (o *Options) resolveBuild(a *engine.Arm, f ArmFlags) (err error) {
 	if o.hasRepo() { // f.source is a commit of the other repository, and all arms share one latencydemo
 		a.Repo = o.Repo
 		if a.Commit, err = (builds.Repo{Dir: o.Repo}).Commit(cmp.Or(f.source, "HEAD")); err != nil {
 			return err
+		}
+		if f.source == "" {
+			if a.Work, err = (builds.Repo{Dir: o.Repo}).Work(); err != nil {
+				return err
+			}
 		}
 	} else if f.source != "" {
 		a.Source, err = builds.FindSource(f.sourceFlag, f.source)

@@ -68,7 +68,7 @@ func (o *Options) plan(c *cmd.Console, arms []ArmFlags) (*engine.Draft, error) {
 	p := &planner{Draft: o.NewDraft(), Console: c, opts: o, gate: g, arms: arms}
 	p.Bench, p.Budget, p.CoolAlone = cmp.Or(o.Bench, gate.BenchOwn), cmp.Or(o.Budget, g.Budget), !o.Flags.Changed("cooldown")
 	p.chooseGrids()
-	for _, step := range []func() error{p.setRules, p.setArms, p.noteMissingCommits, p.keepNamedCase, p.checkCanary, p.fitPercentiles} {
+	for _, step := range []func() error{p.setRules, p.setArms, p.noteMissingCommits, p.noteUncommitted, p.keepNamedCase, p.checkCanary, p.fitPercentiles} {
 		if err := step(); err != nil {
 			return nil, err
 		}

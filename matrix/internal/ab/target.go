@@ -127,8 +127,8 @@ func (o *Options) checkRepo() error {
 	if o.Flags.Changed("arm") { // it compares settings, not commits
 		return cli.Usagef("leave --arm out", "--arm cannot be used with --repo")
 	}
-	if !o.alike && (o.Base == "" || o.Head == "" && !o.fromBranchPoint) { // matrix aa measures one commit against itself
-		return cli.Usagef(repoExample, "--repo needs two commits, BASE and HEAD")
+	if !o.alike && o.Base == "" { // matrix aa measures one build against itself
+		return cli.Usagef(repoExample, "--repo needs a commit as BASE")
 	}
 	return nil
 }

@@ -28,6 +28,7 @@ type Arm struct {
 	Source      builds.Source // the commit or file that the arm's programs come from
 	Settings    []string      // applied to every case, for example "payload=256"
 	Commit      string        // with --repo: the commit whose server is measured
+	Work        builds.Work   // the uncommitted changes on top of Commit, if the arm is the working tree; they are not stored
 	Dropped     string        // in a ranking: why the server was out before this invocation's trials, or ""
 	Repo        string        // the repository of Commit; it is not stored
 	OneProcess  bool          // see gate.Arm.OneProcess
@@ -94,9 +95,12 @@ func useExternalBroker(planned *workload.PlannedCase) {
 
 // sameAs reports whether a and other have the same build, server, settings and environment.
 func (a *Arm) sameAs(other *Arm) bool {
-	sameBuild := a.Source == other.Source && a.Commit == other.Commit
+	sameBuild := a.Source == other.Source && a.sameFiles(other)
 	return sameBuild && a.sameServer(other) && slices.Equal(a.Settings, other.Settings) && slices.Equal(a.Env, other.Env)
 }
+
+// sameFiles reports whether the servers of a and other are built from the same files of a repository, if any.
+func (a *Arm) sameFiles(other *Arm) bool { return a.Commit == other.Commit && a.Work.Equal(other.Work) }
 
 // findCase returns the index of the case with the given key, or -1.
 func (a *Arm) findCase(key string) int {
@@ -107,7 +111,7 @@ func (a *Arm) findCase(key string) int {
 func (a *Arm) Text() string {
 	from := a.Source.String()
 	if a.Commit != "" {
-		from = "server of commit " + phrase.ShortHash(a.Commit)
+		from = "server of commit " + phrase.ShortHash(a.Commit) + a.Work.Clause()
 	} else if server := a.Target.String(); server != "" {
 		from = server + ", measured by " + from
 	}

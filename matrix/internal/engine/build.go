@@ -91,7 +91,7 @@ func (p *preparation) buildServers() error {
 	ofBase := base.Target // before it moves into its clone
 	return p.eachArm(func(a *Arm) error {
 		a.BenchBuild = &p.ofBench
-		if a != base && a.Commit == base.Commit && reflect.DeepEqual(a.Target, ofBase) {
+		if a != base && a.sameFiles(base) && reflect.DeepEqual(a.Target, ofBase) {
 			a.Target, a.Build = base.Target, base.Build
 			return nil
 		}
@@ -99,8 +99,8 @@ func (p *preparation) buildServers() error {
 		repo.Subdir = subdirOf(repo.Dir, a.Target.Dir())
 		clone := filepath.Join(p.root, a.Name, builds.ServerDir)
 		a.Target.ServeDir = filepath.Join(clone, repo.Subdir)
-		p.x.Logf("building %s: commit %s of %s", a.Name, phrase.ShortHash(a.Commit), repo.Dir)
-		build, err := repo.Build(p.x.Stops.Soft, a.Commit, clone)
+		p.x.Logf("building %s: commit %s of %s%s", a.Name, phrase.ShortHash(a.Commit), repo.Dir, a.Work.Clause())
+		build, err := repo.Build(p.x.Stops.Soft, a.Commit, a.Work, clone)
 		if err != nil {
 			return fmt.Errorf("%s: %w", a.Name, err)
 		}

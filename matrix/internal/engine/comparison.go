@@ -27,6 +27,7 @@ type Comparison struct {
 	// What limits the verdict.
 	Unequal, Unjudged string
 	Behind            string
+	Uncommitted       int
 	Fitted            []string
 	RefusedScouts     []verdict.Scout
 

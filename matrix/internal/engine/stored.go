@@ -22,7 +22,7 @@ func (c *Comparison) describe(dir string) *gate.Experiment {
 		Kind: c.Kind, ArmFactors: c.Arms.ArmFactors(), Canary: c.Canary, Bench: c.Bench, BenchInBase: c.BenchInBase,
 		Range: c.Range, Settles: c.Settles, RepeatArgs: c.RepeatArgs, ByCapacity: c.ByCapacity,
 		Gate: c.Gate, Spec: c.Spec, Within: c.Within, Seed: c.Seed,
-		Unequal: c.Unequal, Unjudged: c.Unjudged, Behind: c.Behind, Fitted: c.Fitted, RefusedScouts: c.RefusedScouts,
+		Unequal: c.Unequal, Unjudged: c.Unjudged, Behind: c.Behind, Uncommitted: c.Uncommitted, Fitted: c.Fitted, RefusedScouts: c.RefusedScouts,
 		Plan: &gate.Plan{
 			Pairs: c.Pairs, FirstPair: c.FirstPair, AllPairs: c.AllPairs, Why: c.Why,
 			CooldownNs: int64(c.Cooldown), CoolAlone: c.CoolAlone, SentinelNs: int64(c.Sentinel),
@@ -45,7 +45,7 @@ func Load(s *store.Session, x *gate.Experiment) (Comparison, error) {
 		Kind: cmp.Or(x.Kind, gate.KindAB), Canary: x.Canary, Bench: x.Bench, BenchInBase: x.BenchInBase,
 		Range: x.Range, Settles: x.Settles, RepeatArgs: x.RepeatArgs, ByCapacity: x.ByCapacity,
 		Gate: x.Gate, Why: x.Plan.Why, Spec: x.Spec,
-		Unequal: x.Unequal, Unjudged: x.Unjudged, Behind: x.Behind, Fitted: x.Fitted, RefusedScouts: x.RefusedScouts,
+		Unequal: x.Unequal, Unjudged: x.Unjudged, Behind: x.Behind, Uncommitted: x.Uncommitted, Fitted: x.Fitted, RefusedScouts: x.RefusedScouts,
 		Schedule: Schedule{
 			Pairs: x.Plan.Pairs, FirstPair: x.Plan.FirstPair, AllPairs: x.Plan.AllPairs || unnotedPairs,
 			Within: x.Within, KeepServer: s.KeepServer, Seed: x.Seed,

@@ -38,7 +38,7 @@ func validator(t *testing.T) func(line []byte) error {
 
 func TestStoredRecordsFitTheSchema(t *testing.T) {
 	validate := validator(t)
-	dirs := []string{root + "results/reference", "store/testdata/frozen"}
+	dirs := []string{root + "results/reference", root + "internal/repo/testdata/rare", "store/testdata/frozen"}
 	for _, commit := range releasetest.Commits(t) {
 		dirs = append(dirs, releasetest.Unpack(t, commit))
 	}

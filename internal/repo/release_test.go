@@ -25,7 +25,7 @@ import (
 	"felix/internal/testkit/releasetest"
 )
 
-// releases are the commits that were released, each with the formats that it brought.
+// releases are those that brought a format, or a new version of one. Each has an archive with examples of the formats of its time.
 var releases = []struct {
 	commit  string
 	formats []string
@@ -37,13 +37,14 @@ var releases = []struct {
 	{"85549ff", []string{"ranking/ab.json", "ranking/verdict.json", "ranking-capacity/ab.json"}},
 	{"7e64a0e", []string{"kinds/records.jsonl", "limited/session.json", "guarded-gate.yml", "guarded/ab.json"}},
 	{"bcf41ff", []string{"position.json", "remains/*.jsonl", "targets/path.yml", "path/records.jsonl", "redis-streams/records.jsonl"}},
-	{"a0c276f", nil},
-	{"00678e9", nil},
+	{"a0c276f", []string{"guarded/explanation.json", "guarded/further.jsonl", "guarded/profiled.jsonl"}},
 	{"44c2ded", []string{"killed/runs/*/unfinished/so-far.jsonl", "steps/records.jsonl"}},
 	{"c3eb631", []string{"outage/records.jsonl", "outage/runs/*/outages.jsonl"}},
-	{"3ae43a1", nil},
-	{"63a4e51", nil},
+	{"63a4e51", []string{"presets/investigate/suspects.yml"}},
 }
+
+// rareRecords holds records of releases without an archive. They have fields that no record in an archive has.
+const rareRecords = "internal/repo/testdata/rare"
 
 func forEachRelease(t *testing.T, test func(t *testing.T, dir string)) {
 	for _, r := range releases {
@@ -60,16 +61,17 @@ func readFile(t *testing.T, path ...string) []byte {
 	return text
 }
 
-// Every stored release must be checked, and must have an example of its own formats and of all older ones.
+// Every stored release must be checked, and must have an example of each format that it brought.
 func TestReleasesAreComplete(t *testing.T) {
 	if stored := releasetest.Commits(t); len(stored) != len(releases) {
 		t.Errorf("%v are stored, and releases has %d rows", stored, len(releases))
 	}
-	var formats []string
 	for _, r := range releases {
-		formats = append(formats, r.formats...)
+		if len(r.formats) == 0 {
+			t.Errorf("%s brought no format, and needs no archive", r.commit)
+		}
 		dir := releasetest.Unpack(t, r.commit)
-		for _, file := range formats {
+		for _, file := range r.formats {
 			if found, _ := filepath.Glob(filepath.Join(dir, file)); len(found) == 0 {
 				t.Errorf("%s has no %s", r.commit, file)
 			}
@@ -97,7 +99,7 @@ func yamlFiles(t *testing.T, dir string) (files []string) {
 func TestReleasedDataIsReadWhole(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
-	forEachRelease(t, func(t *testing.T, dir string) {
+	readWhole := func(t *testing.T, dir string) {
 		err := filepath.WalkDir(dir, func(file string, _ fs.DirEntry, err error) error {
 			if err != nil {
 				return err
@@ -117,7 +119,7 @@ func TestReleasedDataIsReadWhole(t *testing.T) {
 				return s
 			}
 			switch filepath.Base(file) {
-			case "record.jsonl", "records.jsonl", "so-far.jsonl":
+			case "record.jsonl", "records.jsonl", "so-far.jsonl", "further.jsonl", "profiled.jsonl":
 				for line := range bytes.Lines(readFile(t, file)) {
 					r, err := runrecord.Parse(line)
 					check(line, r, err)
@@ -150,7 +152,9 @@ func TestReleasedDataIsReadWhole(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-	})
+	}
+	forEachRelease(t, readWhole)
+	readWhole(t, rareRecords)
 }
 
 // checkCompressed opens a compressed file of a run by its plain name, and reads every line.
@@ -290,6 +294,7 @@ func TestReleasedDataOpens(t *testing.T) {
 			{"kinds", "analysis report kinds --out kinds.html", "kinds.html", 0},
 			{"limited", "analysis table --session limited", "p75", 0},
 			{"guarded", "analysis gate guarded", "pairs", sameVerdict("guarded")},
+			{"guarded/explanation.json", "analysis explain guarded", "payload=256", 0},
 			{"guarded-gate.yml", "matrix aa --gate guarded-gate.yml --dry-run", "payload=256", 0},
 			{"path", "analysis table --session path", "p50", 0},
 			{"path", "analysis report path --out path.html", "path.html", 0},
@@ -310,7 +315,7 @@ func TestReleasedDataOpens(t *testing.T) {
 		}
 		for _, u := range uses {
 			if _, err := os.Stat(filepath.Join(dir, u.needs)); err != nil {
-				continue // a format of a later release; see TestReleasesAreComplete
+				continue // a format of another release; see TestReleasesAreComplete
 			}
 			if filepath.Ext(u.needs) == ".yml" {
 				content := string(readFile(t, dir, u.needs))

@@ -116,8 +116,11 @@ func check(t *testing.T, all []aggregate.Column, rows []map[string]string, want 
 			}
 			values = append(values, w)
 		}
+		if slices.Contains(aliases, c.Name) { // whether it stands before or after its twin
+			continue
+		}
 		key := strings.Join(values, "\x00")
-		if other := same[key]; other != "" && !slices.Contains(aliases, c.Name) {
+		if other := same[key]; other != "" {
 			t.Errorf("columns %s and %s are both %q: if they were exchanged, nobody would see it", other, c.Name, values)
 		}
 		same[key] = c.Name

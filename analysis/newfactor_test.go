@@ -83,8 +83,6 @@ func TestNewFactorIsOneRow(t *testing.T) {
 	}{
 		{args: "table --session all", want: []string{"parts", " 48 "}},
 		{args: "compare results/pairs --by arm", want: []string{"log_partitions=48", "+100 %"}},
-		{args: "aggregate --runs - --session all", want: []string{",log_partitions\n", ",1\n", ",48\n"}},
-		{args: "aggregate --cells - --session all", want: []string{",log_partitions\n", ",1\n", ",48\n"}},
 		{args: "aggregate --columns", want: []string{"| log_partitions | integer | partitions | parts of a stream's log |"}},
 		{args: "export --bench - --session all", want: []string{"/log_partitions=48"}},
 		{args: "gate", code: 1, want: []string{"FAIL", "log_partitions=48"}},
@@ -97,6 +95,12 @@ func TestNewFactorIsOneRow(t *testing.T) {
 			if !strings.Contains(stdout.String(), want) {
 				t.Errorf("%s lacks %q:\n%.3000s", tt.args, want, &stdout)
 			}
+		}
+	}
+	for _, args := range []string{"aggregate --runs - --session all", "aggregate --cells - --session all"} {
+		got := slices.Compact(slices.Sorted(slices.Values(csvColumn(t, args, "log_partitions"))))
+		if !slices.Equal(got, []float64{1, 48}) {
+			t.Errorf("%s: log_partitions has %v, want 1 and 48", args, got)
 		}
 	}
 }

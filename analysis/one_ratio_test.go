@@ -30,9 +30,9 @@ type exportedRatio struct {
 	Key      string
 	Metric   runrecord.Metric
 	Finding  contrast.Direction
-	Ratio    float64 `json:"judged_ratio"`
-	Low      float64 `json:"judged_low"`
-	High     float64 `json:"judged_high"`
+	Ratio    float64
+	Low      float64 `json:"ratio_low"`
+	High     float64 `json:"ratio_high"`
 	Coverage float64
 	P        float64 `json:"p_two_sided"`
 }
@@ -76,13 +76,24 @@ func agreedP50(t *testing.T, n string, args ...string) (rows, pools []exportedRa
 	t.Helper()
 	in := func(flags ...string) []string { return slices.Concat([]string{"compare"}, args, flags) }
 	var doc struct {
-		Comparisons []struct{ Rows, Pooled []exportedRatio }
+		Comparisons []struct {
+			Rows   []exportedRatio
+			Pooled []struct {
+				exportedRatio
+				Ratio float64 `json:"judged_ratio"`
+				Low   float64 `json:"judged_low"`
+				High  float64 `json:"judged_high"`
+			}
+		}
 	}
 	if err := json.Unmarshal([]byte(flatOutput(t, in("--format", "json")...)), &doc); err != nil {
 		t.Fatal(err)
 	}
 	isOther := func(r exportedRatio) bool { return r.Metric != runrecord.P50 }
-	rows, pools = slices.DeleteFunc(doc.Comparisons[0].Rows, isOther), slices.DeleteFunc(doc.Comparisons[0].Pooled, isOther)
+	for _, p := range doc.Comparisons[0].Pooled {
+		pools = append(pools, exportedRatio{Metric: p.Metric, Finding: p.Finding, Ratio: p.Ratio, Low: p.Low, High: p.High})
+	}
+	rows, pools = slices.DeleteFunc(doc.Comparisons[0].Rows, isOther), slices.DeleteFunc(pools, isOther)
 
 	out := t.TempDir()
 	table, pictures := drawn(t, out, in("--format", "csv", "--charts", out)...)

@@ -45,7 +45,7 @@ func CellColumns() []Column { return descriptions(cellColumns()) }
 // that extracts its value from a row.
 func cellColumns() []column[cell] {
 	caseOf := func(c cell) *runrecord.Case { return &c.Case }
-	return releasedFirst(releasedCellColumns, slices.Concat(
+	return slices.Concat(
 		// What was measured, and whether the results can be trusted.
 		cellIdentityColumns,
 		partColumns(caseColumns(), caseOf),
@@ -61,8 +61,7 @@ func cellColumns() []column[cell] {
 		mergedLatencyColumns,
 
 		configColumns,
-		partColumns(trailingFactorColumns(), caseOf),
-	))
+	)
 }
 
 var cellIdentityColumns = []column[cell]{

@@ -40,7 +40,7 @@ func runColumns() []column[run] {
 		latencyColumns,
 		costColumns,
 	), metricColumns())
-	return releasedFirst(releasedRunColumns, slices.Concat(columns, memberColumns, partColumns(trailingFactorColumns(), caseOf)))
+	return append(columns, memberColumns...)
 }
 
 // memberColumns say how evenly the members of groups were served.

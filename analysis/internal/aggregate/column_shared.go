@@ -1,7 +1,6 @@
 package aggregate
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 
@@ -17,8 +16,10 @@ func caseColumns() []column[*runrecord.Case] {
 		text("key", "every factor that is not at its default",
 			func(c *runrecord.Case) string { return c.Key }),
 	}
-	for _, name := range leadingFactors {
-		columns = append(columns, factorColumn(workload.FindFactor(name)))
+	for i := range workload.Factors {
+		if f := &workload.Factors[i]; f.Group != workload.GroupOverload {
+			columns = append(columns, factorColumn(f))
+		}
 	}
 	return append(columns,
 		text("lab",
@@ -29,23 +30,6 @@ func caseColumns() []column[*runrecord.Case] {
 		text("measures", "throughput, capacity, latency, backlog or fault: what the main figure of the case is",
 			measuredQuantity),
 	)
-}
-
-// leadingFactors have their columns among caseColumns. The list is closed, because other programs may rely on the
-// positions of the columns that follow.
-var leadingFactors = strings.Fields(`probe transport payload batch fanout load rate arrival acks inflight
-	publishers streams pub_conns pub_streams_per_conn sharding sub_conns encoding policy topology profile`)
-
-// trailingFactorColumns end a table with the factors that caseColumns lacks.
-func trailingFactorColumns() []column[*runrecord.Case] {
-	var columns []column[*runrecord.Case]
-	for i := range workload.Factors {
-		f := &workload.Factors[i]
-		if f.Group != workload.GroupOverload && !slices.Contains(leadingFactors, f.Name) {
-			columns = append(columns, factorColumn(f))
-		}
-	}
-	return columns
 }
 
 // factorColumn returns the column of a factor. The value is unknown if the factor is not set or does not apply.

@@ -138,8 +138,7 @@ func (c *Comparison) flatPools() []flat.Row {
 	return rows
 }
 
-// fieldsOf returns the fields of a row in column order. Other programs depend on these fields: never
-// rename one, and add new ones at the end.
+// fieldsOf returns the fields of a row in column order.
 func fieldsOf(c *Comparison, r *Row) flat.Row {
 	var pairs, droppedPairs any // nil unless the trials were compared in pairs
 	if c.Paired() || r.FromPairs() {
@@ -166,18 +165,11 @@ func fieldsOf(c *Comparison, r *Row) flat.Row {
 		{"pairs_dropped", droppedPairs},
 		{"p_two_sided", flat.Number(r.P())},
 		{"p_more_slow", flat.Number(r.SlowP)},
-	}
-	lastFields := flat.Row{
 		{"unequal_promises", flat.Text(c.Unequal)},
 		{"speed_ratio", flat.Number(r.Faster)},
-		{"judged_ratio", flat.Number(r.Ratio)},
-		{"judged_low", flat.Number(r.Low)},
-		{"judged_high", flat.Number(r.High)},
-		{"at_equal_speed", false}, // no ratio is corrected, but released names stay
-		{"extrapolated", false},
 		{"common_base", flat.Text(c.CommonBase)},
 	}
-	return slices.Concat(fields, sideFields("base_", &r.Base), sideFields("head_", &r.Head), lastFields)
+	return slices.Concat(fields, sideFields("base_", &r.Base), sideFields("head_", &r.Head))
 }
 
 // sideFields returns the fields that describe one side of a row. The prefix is "base_" or "head_".

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"felix/internal/judge/gate"
-	"felix/internal/judge/verdict"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
@@ -192,7 +191,7 @@ func noisySession(t *testing.T, seed int) (dir string) {
 			t.Fatal(err)
 		}
 	}
-	x := gate.Experiment{Kind: gate.KindAB, Spec: verdict.Spec{SentinelOptional: true}, Arms: []gate.Arm{{Name: "base"}, {Name: "head"}}}
+	x := gate.Experiment{Kind: gate.KindAB, Arms: []gate.Arm{{Name: "base"}, {Name: "head"}}}
 	if err := x.Write(dir); err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,6 @@ import (
 	"felix/internal/cli"
 	"felix/internal/judge/claim"
 	"felix/internal/judge/gate"
-	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 )
@@ -109,33 +108,13 @@ func computeClaim(s *store.Session, records []*runrecord.Record, choice claim.Ch
 }
 
 // pairedExperiment returns the description of the A/B comparison in which the records ran as pairs.
-// It returns nil for all other records. It fails if the machine was faster for one side, which would be in every ratio.
+// It returns nil for all other records.
 func pairedExperiment(s *store.Session, records []*runrecord.Record) (*gate.Experiment, error) {
 	paired := slices.ContainsFunc(records, func(r *runrecord.Record) bool { return r.Pair != nil })
 	if !paired || s.Kind != store.SessionKindAB {
 		return nil, nil
 	}
-	x, err := gate.ReadExperiment(s.Dir)
-	if err != nil {
-		return nil, err
-	}
-	all, err := gate.ReadRecords(s, func(string, ...any) {}) // FindRecords has reported broken lines
-	if err != nil {
-		return nil, err
-	}
-	var speeds []verdict.SentinelResult
-	result := gate.Judge(x, x.Spec, all)
-	if ends, ok := gate.BaseAndHead(result); ok {
-		speeds = ends.Sentinels
-	} else {
-		for _, c := range result.(gate.ManyArms).Comparisons {
-			speeds = append(speeds, c.Verdict.Sentinels...)
-		}
-	}
-	if i := slices.IndexFunc(speeds, func(r verdict.SentinelResult) bool { return r.SpeedChanged }); i >= 0 {
-		return nil, cli.Usagef("measure again, with a longer --cooldown", "%s", &speeds[i])
-	}
-	return x, nil
+	return gate.ReadExperiment(s.Dir)
 }
 
 // printClaim writes c to stdout. The claim refers to the session's own directory.
@@ -200,18 +179,15 @@ func copySession(s *store.Session, dir string, say load.Say) error {
 	if err := store.WriteSession(dir, &copied); err != nil {
 		return fmt.Errorf("--keep: %w", err)
 	}
-	// Without the speed checks, analysis gate could not judge the copy.
-	for _, file := range []string{store.RecordsFile, store.SentinelsFile} {
-		if err := copyTrimmedRecords(s, file, dir, say); err != nil {
-			return err
-		}
+	if err := copyTrimmedRecords(s, dir, say); err != nil {
+		return err
 	}
 	return copyExperimentFile(s.Dir, dir)
 }
 
-// copyTrimmedRecords copies a file of records of s to dir, if s has it.
-func copyTrimmedRecords(s *store.Session, file, dir string, say load.Say) error {
-	records, err := store.NewSessionReader(say).All(s, file)
+// copyTrimmedRecords copies the records of s to dir.
+func copyTrimmedRecords(s *store.Session, dir string, say load.Say) error {
+	records, err := store.NewSessionReader(say).All(s, store.RecordsFile)
 	if err != nil || len(records) == 0 {
 		return err
 	}
@@ -223,7 +199,7 @@ func copyTrimmedRecords(s *store.Session, file, dir string, say load.Say) error 
 		}
 		lines = append(lines, line...)
 	}
-	return os.WriteFile(filepath.Join(dir, file), lines, 0o644)
+	return os.WriteFile(filepath.Join(dir, store.RecordsFile), lines, 0o644)
 }
 
 // trimForClaim reduces a record to the data needed to check a claim and the validity of the run.

@@ -27,7 +27,7 @@ func explainedSession(t *testing.T, name string, number int, extra float64, edit
 	if err := store.WriteSession(filepath.Join("results", name), s); err != nil {
 		t.Fatal(err)
 	}
-	x := gate.Experiment{Kind: gate.KindAB, Spec: verdict.Spec{Looks: []int{12}, SentinelOptional: true}, Arms: []gate.Arm{{Name: "base"}, {Name: "head"}}}
+	x := gate.Experiment{Kind: gate.KindAB, Spec: verdict.Spec{Looks: []int{12}}, Arms: []gate.Arm{{Name: "base"}, {Name: "head"}}}
 	if err := x.Write(s.Dir); err != nil {
 		t.Fatal(err)
 	}

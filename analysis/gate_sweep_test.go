@@ -28,7 +28,7 @@ func writeSweep(t *testing.T, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	x := gate.Experiment{Kind: gate.KindSweep, Spec: verdict.Spec{Looks: []int{10}, SentinelOptional: true}, Range: &gate.Range{}}
+	x := gate.Experiment{Kind: gate.KindSweep, Spec: verdict.Spec{Looks: []int{10}}, Range: &gate.Range{}}
 	for i := range 5 {
 		arm := fmt.Sprint("c", i)
 		x.Arms = append(x.Arms, gate.Arm{Name: arm})

@@ -26,7 +26,7 @@ func writePairs(t *testing.T, root string, worse float64, change func(r *runreco
 	if err := store.WriteSession(filepath.Join(root, "pairs"), s); err != nil {
 		t.Fatal(err)
 	}
-	x := gate.Experiment{Kind: gate.KindAB, Arms: []gate.Arm{{Name: "base"}, {Name: "head", Set: []string{"env.A=1"}}}, Spec: verdict.Spec{Looks: []int{8}, SentinelOptional: true}}
+	x := gate.Experiment{Kind: gate.KindAB, Arms: []gate.Arm{{Name: "base"}, {Name: "head", Set: []string{"env.A=1"}}}, Spec: verdict.Spec{Looks: []int{8}}}
 	if err := x.Write(s.Dir); err != nil {
 		t.Fatal(err)
 	}
@@ -107,8 +107,8 @@ func TestGateExitCodes(t *testing.T) {
 			dir := t.TempDir()
 			t.Chdir(dir)
 			for name, text := range map[string]string{
-				"wide.yml":  "grids: [fast]\nlooks: [8]\nfail_margin: 0.0499\npass_margin: 0.0501\nsentinel_optional: true\n",
-				"short.yml": "grids: [fast]\nlooks: [3]\nsentinel_optional: true\n",
+				"wide.yml":  "grids: [fast]\nlooks: [8]\nfail_margin: 0.0499\npass_margin: 0.0501\n",
+				"short.yml": "grids: [fast]\nlooks: [3]\n",
 			} {
 				if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 					t.Fatal(err)
@@ -154,17 +154,6 @@ func TestGateNeedsPairs(t *testing.T) {
 	}
 	if code := run([]string{"gate", s.Dir}, &stdout, &stderr); code != 2 || !strings.Contains(stderr.String(), "is not a session of matrix ab") {
 		t.Errorf("exit code %d: %s", code, stderr.String())
-	}
-}
-
-// The sentinels have their own file. If they show that the machine was slower beside head, the verdict must be
-// inconclusive.
-func TestGateReadsSentinels(t *testing.T) {
-	t.Chdir(t.TempDir())
-	addSentinels(t, writePairs(t, "results", 1, nil), 2)
-	var stdout, stderr bytes.Buffer
-	if code := run([]string{"gate", "-v"}, &stdout, &stderr); code != 3 || !strings.Contains(stdout.String(), "machine    cpu speed for head: 50.0 % lower") {
-		t.Errorf("exit code %d:\n%s%s", code, stdout.String(), stderr.String())
 	}
 }
 
@@ -216,7 +205,7 @@ func TestGateOfArms(t *testing.T) {
 		t.Fatal(err)
 	}
 	names := []string{"before", "fix", "reverted"}
-	x := gate.Experiment{Kind: gate.KindAB, Spec: verdict.Spec{Looks: []int{10}, SentinelOptional: true}, Superseded: []string{"torn"}}
+	x := gate.Experiment{Kind: gate.KindAB, Spec: verdict.Spec{Looks: []int{10}}, Superseded: []string{"torn"}}
 	for _, name := range names {
 		x.Arms = append(x.Arms, gate.Arm{Name: name})
 	}

@@ -15,7 +15,7 @@ import (
 // sessionFiles lists the files of a session that only measuring can bring back.
 var sessionFiles = []string{
 	store.SessionFile, store.RecordsFile, store.GridFile, store.TargetFile, store.CalibrationFile, store.CapacityFile,
-	store.ExperimentFile, store.SentinelsFile, store.ProfiledFile,
+	store.ExperimentFile, store.ProfiledFile,
 }
 
 // refuseMeasurements returns an error if writing to path would replace records, or the description of a session.

@@ -70,7 +70,7 @@ func writeMap(t *testing.T, invalid int, change func(*workload.Case)) (dir strin
 		}
 	}
 	dir = writeSession(t, filepath.Join(t.TempDir(), "results"), s, records)
-	x := gate.Experiment{Kind: gate.KindAB, Spec: verdict.Spec{Looks: []int{7}, SentinelOptional: true}, Arms: []gate.Arm{{Name: "base"}, {Name: "head"}}}
+	x := gate.Experiment{Kind: gate.KindAB, Spec: verdict.Spec{Looks: []int{7}}, Arms: []gate.Arm{{Name: "base"}, {Name: "head"}}}
 	x.ArmFactors = []string{"system", "acks"}
 	if err := x.Write(dir); err != nil {
 		t.Fatal(err)

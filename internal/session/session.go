@@ -46,8 +46,7 @@ type Session struct {
 	Ended   func(Done)  // called after a trial's record was written; may be nil
 
 	// Results, filled by Resume and Run.
-	Done      []Done              // finished trials, in order, except superseded ones
-	Sentinels []*runrecord.Record // the speed checks before trials, in a resumed session of an older release
+	Done []Done // finished trials, in order, except superseded ones
 
 	calibration  *store.Calibration   // nil if the session is not calibrated
 	kept         map[*Arm]*keptServer // the servers that are up, with KeepServer

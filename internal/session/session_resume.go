@@ -28,7 +28,7 @@ func (s *Session) Resume(superseded []string) error {
 			return err
 		}
 	}
-	if err := errors.Join(s.ReadDone(superseded), s.readSentinels()); err != nil {
+	if err := s.ReadDone(superseded); err != nil {
 		return err
 	}
 	return s.checkSameEnvironment()
@@ -195,13 +195,6 @@ func (s *Session) trialOf(r *runrecord.Record) (Trial, error) {
 		return Trial{}, fmt.Errorf("the grid has no such case: %s", r.Case.Key)
 	}
 	return Trial{Arm: a, Slot: Slot{Case: caseIndex, Trial: *r.Trial}, Pair: pair}, nil
-}
-
-// readSentinels loads s.Sentinels, the machine speed readings taken before each trial. A missing
-// file is treated as empty.
-func (s *Session) readSentinels() (err error) {
-	s.Sentinels, err = store.NewSessionReader(printfTo(s.Say)).All(s.Stored, store.SentinelsFile)
-	return err
 }
 
 // ReadRecords calls onRecord for every record of a session, with the large fields omitted (see

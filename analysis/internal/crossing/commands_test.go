@@ -144,7 +144,6 @@ func round(x *gate.Experiment, pair int, servers ...*server) (records []*runreco
 func measure(t *testing.T, x *gate.Experiment, servers ...*server) gate.Result {
 	g, err := gatefile.Parse(presets.GateFileName, presets.Gate(), time.Now())
 	must(t, err)
-	g.Spec.SentinelOptional = true
 	const stride = 4 // divides every look, and saves time
 	var records []*runrecord.Record
 	for pair := range maxPairs {

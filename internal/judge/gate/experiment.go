@@ -25,6 +25,9 @@ import (
 // Schema is the format version of the ab.json files that this code writes.
 const Schema = "felix.ab/1"
 
+// VerdictFile is the name of the file in which a session keeps its verdict.
+const VerdictFile = "verdict.json"
+
 // Experiment describes an A/B benchmark, so that it can be resumed or judged again later. It is
 // stored as ab.json in the session directory, next to the records of the trials.
 type Experiment struct {
@@ -91,9 +94,6 @@ type Experiment struct {
 
 	// ResumeCommand continues the session. An undecided verdict gives it.
 	ResumeCommand string `json:"-"`
-
-	// EarlierOutcome is the verdict of the release that has measured the session, if that had another test.
-	EarlierOutcome verdict.Outcome `json:"-"`
 }
 
 // Values of Experiment.Kind.
@@ -212,7 +212,7 @@ func ReadExperiment(dir string) (*Experiment, error) {
 	if err != nil {
 		return nil, err
 	}
-	x := Experiment{Spec: verdict.Spec{PassesSlowTrials: true}} // unless the file says otherwise
+	x := Experiment{Spec: verdict.Spec{OfOlderRelease: true}} // unless the file says otherwise
 	if err = cmp.Or(runrecord.CheckSchema(text, Schema), json.Unmarshal(text, &x)); err == nil {
 		err = x.check()
 	}
@@ -220,7 +220,6 @@ func ReadExperiment(dir string) (*Experiment, error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	x.ResumeCommand = phrase.Shell("matrix", cmp.Or(x.Kind, KindAB), "--resume", dir)
-	x.readEarlierOutcome(dir)
 	return &x, nil
 }
 
@@ -258,7 +257,7 @@ func Judge(x *Experiment, spec verdict.Spec, records []*runrecord.Record) Result
 	if len(records) == 0 && len(spec.Limits) == 0 && x.SameCode() {
 		return x.withNotes(verdict.SameCode(spec))
 	}
-	return x.withoutReversal(spec, x.judge(spec, records, verdict.Gate, verdict.GateArms))
+	return x.judge(spec, records, verdict.Gate, verdict.GateArms)
 }
 
 // Decide is Judge for a session that can go on. If more pairs could change the verdict, wanted names the cases that should
@@ -306,6 +305,9 @@ func (x *Experiment) judge(
 			v = verdict.BrokenArms(spec, names, verdict.Unusable(err))
 		}
 		v.Unequal, v.Reasons = x.Unequal, x.afterMutedSettings(v.Reasons)
+		if x.Spec.OfOlderRelease {
+			v.Reasons = append(v.Reasons, verdict.Reason{}.Saying(byTodaysRules))
+		}
 		return ManyArms{ArmsVerdict: &v, ResumeCommand: x.ResumeCommand, RepeatCommand: x.repeatCommand(v.Reasons, v.Faults)}
 	}
 	cases, err := pairing.Pairs(records, x.ArmFactors...)
@@ -348,10 +350,16 @@ func (x *Experiment) Counted(records []*runrecord.Record) []*runrecord.Record {
 	return slices.DeleteFunc(slices.Clone(records), superseded)
 }
 
+// byTodaysRules is said of a session whose release had other rules.
+const byTodaysRules = "an older release measured this session; today's rules judge it, so its stored verdict may differ"
+
 // withNotes returns v as a Result, annotated with any caveats about how base and head were measured.
 func (x *Experiment) withNotes(v verdict.Verdict) TwoArms {
 	v.Unequal, v.Scouts = x.Unequal, append(v.Scouts, x.RefusedScouts...)
 	note := func(text string) { v.Notes = append(v.Notes, verdict.Reason{}.Saying("%s", text)) }
+	if x.Spec.OfOlderRelease {
+		note(byTodaysRules)
+	}
 	for _, text := range x.Fitted {
 		note(text)
 	}
@@ -386,17 +394,9 @@ func (x *Experiment) withNotes(v verdict.Verdict) TwoArms {
 	}
 }
 
-// ReadRecords reads all the data needed to judge an A/B benchmark from the session directory of s. It returns the records of
-// the trials (the measurements), followed by the sentinel records (checks of the machine's speed, which older releases took before trials).
-// Skipped input is reported through logf.
+// ReadRecords reads the records of the trials of s. Skipped input is reported through logf.
 func ReadRecords(s *store.Session, logf func(format string, args ...any)) ([]*runrecord.Record, error) {
-	reader := store.NewSessionReader(logf)
-	trials, err := reader.All(s, store.RecordsFile)
-	if err != nil || len(trials) == 0 { // sentinels are meaningless without trials
-		return nil, err
-	}
-	sentinels, err := reader.All(s, store.SentinelsFile)
-	return append(trials, sentinels...), err
+	return store.NewSessionReader(logf).All(s, store.RecordsFile)
 }
 
 // Percentiles returns those that the limits of the sessions name.

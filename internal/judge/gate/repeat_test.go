@@ -28,7 +28,7 @@ func TestRepeatNamesWhatHasFailed(t *testing.T) {
 		records := pairtest.Session(12, x.ArmNames(), pairtest.LatencyCase, pairtest.ThroughputCase)
 		for _, r := range records {
 			switch {
-			case *r.Arm != pairing.Head || r.Kind == pairing.SentinelKind:
+			case *r.Arm != pairing.Head:
 			case r.Case.Key == pairtest.LatencyCase.Key:
 				pairtest.Set(r, tt.slower, 0)
 			case *r.Pair < tt.losses:

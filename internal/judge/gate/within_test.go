@@ -39,7 +39,7 @@ func TestWithin(t *testing.T) {
 		x := &gate.Experiment{Kind: gate.KindAB, Arms: []gate.Arm{{Name: pairing.Base}, {Name: pairing.Head}}, Within: 0.02}
 		records := pairtest.Session(tt.pairs, x.ArmNames(), pairtest.LatencyCase)
 		for _, r := range records {
-			if *r.Arm == pairing.Head && r.Kind != pairing.SentinelKind {
+			if *r.Arm == pairing.Head {
 				tt.head(r)
 			}
 		}

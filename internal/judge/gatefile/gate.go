@@ -163,7 +163,7 @@ type file struct {
 	Inconclusive     string             `yaml:"on_inconclusive"`
 	Waivers          []waiver           `yaml:"waivers"`
 	NoiseFloor       map[string]float64 `yaml:"noise_floor"`
-	SentinelOptional toggle             `yaml:"sentinel_optional"` // of older files; every gate now allows what it allowed
+	SentinelOptional toggle             `yaml:"sentinel_optional"` // stored gate files have it; it has no effect
 }
 
 // draft is a file on top of what it inherits. Each key replaces the inherited one, but margins do so metric by metric.

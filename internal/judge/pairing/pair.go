@@ -25,7 +25,6 @@ type Pair struct {
 	Discarded bool              `json:"discarded"` // true for pair 0, which only warms up the machine
 	Base      *runrecord.Record `json:"base"`      // nil if the trial is missing
 	Head      *runrecord.Record `json:"head"`
-	Sentinels []Sentinel        `json:"sentinels"` // readings of the machine's own speed, taken next to the two trials
 }
 
 func (p *Pair) IsWhole() bool {
@@ -68,7 +67,7 @@ func CaseName(r *runrecord.Record, armFactors ...string) string {
 // isProbeKind reports whether a record of this kind measured a probe, a stand-in for the broker.
 func isProbeKind(kind string) bool {
 	const realBrokerKind = "case"
-	return kind != "" && kind != realBrokerKind && kind != SentinelKind
+	return kind != "" && kind != realBrokerKind
 }
 
 // Complete returns the pairs of the case ordered by index. It omits discarded pairs, and the last pair if one of its trials
@@ -106,9 +105,8 @@ type ArmCase struct {
 
 // Round is one trial of each arm. With two arms, it is called a Pair.
 type Round struct {
-	Index     int
-	Trials    map[string]*runrecord.Record // by arm
-	Sentinels map[string]*runrecord.Record // by arm; see SentinelKind
+	Index  int
+	Trials map[string]*runrecord.Record // by arm
 }
 
 // Rounds groups records as Pairs does, but for two or more arms with any names.
@@ -157,19 +155,14 @@ func checkArmAndPair(r *runrecord.Record, arms []string) error {
 func (c *ArmCase) round(index int) *Round {
 	i, found := slices.BinarySearchFunc(c.Rounds, index, func(r Round, index int) int { return cmp.Compare(r.Index, index) })
 	if !found {
-		c.Rounds = slices.Insert(c.Rounds, i, Round{index, map[string]*runrecord.Record{}, map[string]*runrecord.Record{}})
+		c.Rounds = slices.Insert(c.Rounds, i, Round{index, map[string]*runrecord.Record{}})
 	}
 	return &c.Rounds[i]
 }
 
-// add stores r as the trial or the sentinel reading of its arm. It fails if the arm would have two
-// uninterrupted trials.
+// add stores r as the trial of its arm. It fails if the arm would have two uninterrupted trials.
 func (round *Round) add(r *runrecord.Record) error {
 	arm := *r.Arm
-	if r.Kind == SentinelKind {
-		round.Sentinels[arm] = r // a repeated trial replaces the earlier reading
-		return nil
-	}
 	existing := round.Trials[arm]
 	if existing == nil || existing.Interrupted && (!existing.HasFault() || r.HasFault()) {
 		round.Trials[arm] = r
@@ -198,10 +191,7 @@ func (c *ArmCase) setCase(arms []string) {
 func (c *ArmCase) Between(base, head string) PairedCase {
 	out := PairedCase{Name: c.Name, Case: c.Case}
 	for _, r := range c.Rounds {
-		out.Pairs = append(out.Pairs, Pair{
-			Index: r.Index, Discarded: r.Index == 0, Base: r.Trials[base], Head: r.Trials[head],
-			Sentinels: sentinelsOf(r.Sentinels[base], r.Sentinels[head]),
-		})
+		out.Pairs = append(out.Pairs, Pair{Index: r.Index, Discarded: r.Index == 0, Base: r.Trials[base], Head: r.Trials[head]})
 	}
 	return out
 }

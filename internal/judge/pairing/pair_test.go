@@ -16,11 +16,11 @@ var twoArms = []string{pairing.Base, pairing.Head}
 
 func TestPairsInterruptedAndRepeated(t *testing.T) {
 	records := pairtest.Session(2, twoArms, pairtest.ThroughputCase)
-	old := *records[4]
+	old := *records[2]
 	old.RunID, old.Interrupted, old.Valid = "interrupted", true, false
 	for _, list := range [][]*runrecord.Record{append([]*runrecord.Record{&old}, records...), append(slices.Clone(records), &old)} {
 		cases, err := pairing.Pairs(list)
-		if err != nil || cases[0].Pairs[1].Base != records[4] {
+		if err != nil || cases[0].Pairs[1].Base != records[2] {
 			t.Errorf("pair 1: %v, %v, want the trial that was not interrupted", cases, err)
 		}
 	}
@@ -29,7 +29,7 @@ func TestPairsInterruptedAndRepeated(t *testing.T) {
 func TestPairsRefuses(t *testing.T) {
 	change := func(f func(r *runrecord.Record)) []*runrecord.Record {
 		records := pairtest.Session(1, twoArms, pairtest.ThroughputCase)
-		f(records[2])
+		f(records[1])
 		return records
 	}
 	for _, tt := range []struct {

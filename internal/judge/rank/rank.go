@@ -10,7 +10,6 @@ import (
 	"felix/internal/judge/bottleneck"
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/gate"
-	"felix/internal/judge/pairing"
 	"felix/internal/judge/proviso"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
@@ -103,7 +102,7 @@ func (s Standing) MarshalText() ([]byte, error) { return []byte(s.String()), nil
 // Of ranks the arms of x by the rules in x.Spec. records are those of the session so far, with the warm-up.
 func Of(x *gate.Experiment, records []*runrecord.Record) *Ranking {
 	r := &Ranking{Servers: make([]Server, len(x.Arms))}
-	records = slices.DeleteFunc(x.Counted(records), func(t *runrecord.Record) bool { return t.Kind == pairing.SentinelKind })
+	records = x.Counted(records)
 	for i := range x.Arms {
 		r.Servers[i] = newServer(&x.Arms[i], records)
 	}

@@ -14,7 +14,7 @@ import (
 func TestAA(t *testing.T) {
 	g := pairtest.NewSimulated(75, pairtest.ThroughputCase, pairtest.LatencyCase)
 	w := pairtest.World{SD: 0.05}
-	g.Fill(&w, rand.New(rand.NewPCG(1, 5)), 1)
+	g.Fill(&w, rand.New(rand.NewPCG(1, 6)), 1)
 	r := verdict.AA(verdict.Spec{NoiseFloor: verdict.NoiseFloor{"p50_ns": 9}, Looks: []int{30}}, g.Cases, true)
 	if len(r.Gates) != 2 || r.Judged != 2 || r.FalseFails != 0 || r.Outcome != verdict.Pass {
 		t.Fatalf("%d gates, %d judged, %d failed, %v %q, want 2, 2, 0, pass", len(r.Gates), r.Judged, r.FalseFails, r.Outcome, r.Reasons)

@@ -19,10 +19,8 @@ func rounds(t *testing.T, n int, sd float64, rng *rand.Rand, d map[string]float6
 	t.Helper()
 	records := pairtest.Session(n, arms, pairtest.ThroughputCase, pairtest.LatencyCase)
 	for _, r := range records {
-		if r.Kind != pairing.SentinelKind {
-			r.Build.BinarySHA256 = new("one binary")
-			pairtest.Set(r, d[*r.Arm]+rng.NormFloat64()*sd/math.Sqrt2, d[*r.Arm]+rng.NormFloat64()*sd/math.Sqrt2)
-		}
+		r.Build.BinarySHA256 = new("one binary")
+		pairtest.Set(r, d[*r.Arm]+rng.NormFloat64()*sd/math.Sqrt2, d[*r.Arm]+rng.NormFloat64()*sd/math.Sqrt2)
 	}
 	cases, err := pairing.Rounds(records, arms)
 	if err != nil {

@@ -29,10 +29,9 @@ type judge struct {
 //  1. The trials are not comparable, for example because they ran on different hosts: CannotJudge.
 //  2. Base and head were measured by different benchmark code: Inconclusive.
 //  3. A case has a flaw that more pairs will not mend, such as too many dropped pairs: CannotJudge.
-//  4. The machine changed speed between base and head: Inconclusive.
-//  5. A metric is shown to be worse or beyond a limit, or head has more slow trials: Fail.
-//  6. Every case has passed: Pass.
-//  7. Otherwise: Continue, which finish turns into Inconclusive.
+//  4. A metric is shown to be worse or beyond a limit, or head has more slow trials: Fail.
+//  5. Every case has passed: Pass.
+//  6. Otherwise: Continue, which finish turns into Inconclusive.
 func newJudge(s *Spec, cases []pairing.PairedCase, ended bool, comparisons int) *judge {
 	j := &judge{spec: s, ended: ended, comparisons: comparisons}
 	_, j.Verdict, _ = newVerdict(*s) // s is resolved already, so there is no error
@@ -47,7 +46,7 @@ func newJudge(s *Spec, cases []pairing.PairedCase, ended bool, comparisons int) 
 	j.addWatched()
 	j.addLong()
 	j.setOutcomes()
-	if decided := j.checkFlaws() || j.checkMachineSpeed(); decided {
+	if decided := j.checkFlaws(); decided {
 		j.withdrawFindings()
 	}
 	return j

@@ -108,20 +108,6 @@ func measuringChanged(e examinedCase) bool {
 	return slices.ContainsFunc(e.validPairs, func(p *pairing.Pair) bool { return !p.MeasuredAlike(e.gated...) })
 }
 
-// checkMachineSpeed requires that the machine was equally fast for base and head, in the sessions of releases that ran sentinels,
-// fixed workloads, next to each trial.
-func (j *judge) checkMachineSpeed() (decided bool) {
-	readings := sentinelReadings(j.cases)
-	for _, probe := range slices.Sorted(maps.Keys(readings)) {
-		r := j.spec.testSentinel(probe, readings[probe])
-		j.Sentinels = append(j.Sentinels, r)
-		if r.SpeedChanged {
-			j.Outcome, j.Reasons, decided = Inconclusive, append(j.Reasons, r.reason()), true
-		}
-	}
-	return decided
-}
-
 // A comparison must be fair before any statistics are computed: both arms must have run the same cases
 // on the same host and with comparable builds.
 

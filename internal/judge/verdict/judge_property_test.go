@@ -31,9 +31,6 @@ func TestJudgeSwapped(t *testing.T) {
 			for i := range g.Cases[k].Pairs {
 				p := &g.Cases[k].Pairs[i]
 				p.Base, p.Head = p.Head, p.Base
-				for s := range p.Sentinels {
-					p.Sentinels[s].Base, p.Sentinels[s].Head = p.Sentinels[s].Head, p.Sentinels[s].Base
-				}
 			}
 		}
 		swapped := verdict.Gate(verdict.Spec{}, g.Cases)

@@ -61,7 +61,6 @@ func TestGateSimulated(t *testing.T) {
 		{name: "one metric at the fail margin", allPairs: true, w: pairtest.World{SD: 0.05, Effect: pairtest.One(1.05)}, failMost: 0.05, passMost: 1},
 		{name: "all metrics at the fail margin", allPairs: true, w: pairtest.World{SD: 0.05, Effect: all(1.05)}, failMost: 0.05, passMost: 1},
 		{name: "one metric at the pass margin", w: pairtest.World{SD: 0.10, Effect: pairtest.One(1.10)}, failMost: 1, passMost: 0.05},
-		{name: "the sentinel moved with everything", w: pairtest.World{SD: 0.05, Effect: all(1.2), Sentinel: math.Log(1.2)}, failMost: 0, passMost: 0},
 		{name: "invalid in both arms alike, 5 %", w: pairtest.World{SD: 0.05, Invalid: [2]float64{0.05, 0.05}}, failMost: 0.01, passMost: 1},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

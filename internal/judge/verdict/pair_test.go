@@ -30,8 +30,7 @@ func TestPairs(t *testing.T) {
 			t.Fatalf("%s: %d pairs, want 13", c.Name, len(c.Pairs))
 		}
 		for i, p := range c.Pairs {
-			if p.Index != i || p.Discarded != (i == 0) || p.Base == nil || *p.Base.Arm != pairing.Base || *p.Head.Arm != pairing.Head ||
-				len(p.Sentinels) != 2 || p.Sentinels[0] != (pairing.Sentinel{Name: "cpu", Base: 1000, Head: 1000}) {
+			if p.Index != i || p.Discarded != (i == 0) || p.Base == nil || *p.Base.Arm != pairing.Base || *p.Head.Arm != pairing.Head {
 				t.Fatalf("%s: pair %d: %+v", c.Name, i, p)
 			}
 		}

@@ -30,7 +30,6 @@ const (
 	CodeUnusable                // the input cannot be judged
 	CodeDropped                 // too many pairs were dropped
 	CodeNotJudged               // a metric or a case was left out
-	CodeMachine                 // the machine was not the same for both sides
 	CodeWorse                   // a metric is beyond its fail margin
 	CodeBetter                  // a metric is better by more than that
 	CodeOpen                    // a metric, a limit or a slow mode is undecided

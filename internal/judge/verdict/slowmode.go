@@ -38,7 +38,7 @@ func (r *SlowModeResult) reason(code Code) Reason {
 
 // suspects reports whether head has so many more slow trials that the case cannot pass.
 func (s *Spec) suspects(r *SlowModeResult) bool {
-	return r.meaningful && r.HoldOpen() && !s.PassesSlowTrials || r.Judged && float64(r.P) <= s.Alpha
+	return r.meaningful && r.HoldOpen() || r.Judged && float64(r.P) <= s.Alpha
 }
 
 // compareSlowTrials compares the numbers of slow trials in a case, by its main metric.

@@ -54,17 +54,15 @@ type Spec struct {
 	Guards  []Guard          `json:"guards,omitempty"`  // metrics that are too noisy for their pass margins
 	Limits  []absolute.Limit `json:"limits,omitempty"`  // absolute bounds that head must keep
 
-	// PassesSlowTrials lets a case pass with an excess of slow trials that is not significant. It is set in the sessions of
-	// releases that took no further pairs for one.
-	PassesSlowTrials bool `json:"passes_slow_trials"`
-
 	// Retire ends the measuring of a case once it has passed. Otherwise all cases go on while any is open.
 	Retire bool `json:"retire,omitempty"`
 
-	// These are in the sessions of releases that judged by a timetable, or demanded the speed of the machine. They are read, but have no effect.
-	Patient          bool `json:"patient,omitempty"`
-	Overtime         bool `json:"overtime,omitempty"`
-	SentinelOptional bool `json:"sentinel_optional"`
+	// OfOlderRelease marks the session of a release that had other rules. Such a release has not written this key.
+	OfOlderRelease bool `json:"passes_slow_trials"`
+	// These are in stored sessions, which keep them. They have no effect.
+	Patient          *bool `json:"patient,omitempty"`
+	Overtime         *bool `json:"overtime,omitempty"`
+	SentinelOptional *bool `json:"sentinel_optional,omitempty"`
 
 	AllowMissing []string       `json:"allow_missing"`   // metrics or cases that are skipped if one version lacks them
 	Inconclusive OnInconclusive `json:"on_inconclusive"` // exit code policy for an inconclusive gate; default Neutral

@@ -22,7 +22,6 @@ func onRestlessMachine(rng *rand.Rand, pairs int, d, load float64) *pairtest.Sim
 		casetest.AtSpeed(math.Exp(faster - load))(r)
 	}
 	return pairtest.NewSimulated(pairs, pairtest.ThroughputCase).Each(func(_ int, p *pairing.Pair) {
-		p.Sentinels = nil
 		run(p.Base, 0, 0)
 		run(p.Head, d, load)
 	})

@@ -259,13 +259,3 @@ func TestImprovements(t *testing.T) {
 		t.Errorf("improved %v with %q, want %v", got, v.Improvements, want)
 	}
 }
-
-// A machine that was faster for head makes head look better too.
-func TestImprovementsNeedTheSpeedCheck(t *testing.T) {
-	g := quiet(ratios{{0.8}}).Each(func(_ int, p *pairing.Pair) { p.Sentinels = []pairing.Sentinel{{Name: "cpu", Base: 100, Head: 125}} })
-	v := verdict.Gate(builtInSpec(t), g.Cases)
-	outcome(t, v, verdict.Inconclusive)
-	if len(v.Improvements) > 0 {
-		t.Errorf("improved: %q", v.Improvements)
-	}
-}

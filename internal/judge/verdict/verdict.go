@@ -49,11 +49,10 @@ type Verdict struct {
 	Unvaried []Reason `json:"unvaried,omitempty"`
 
 	// The evidence for the outcome.
-	Metrics   []MetricResult   `json:"metrics"`   // gated metrics, by case and metric
-	Shown     []MetricResult   `json:"shown"`     // informational metrics, without p-values or outcome
-	Modes     []SlowModeResult `json:"modes"`     // how many trials were slow, by case
-	Sentinels []SentinelResult `json:"sentinels"` // whether the speed of the machine changed
-	Dropped   []CaseDrops      `json:"dropped"`   // invalid pairs; one entry per case, even if nothing was dropped
+	Metrics []MetricResult   `json:"metrics"` // gated metrics, by case and metric
+	Shown   []MetricResult   `json:"shown"`   // informational metrics, without p-values or outcome
+	Modes   []SlowModeResult `json:"modes"`   // how many trials were slow, by case
+	Dropped []CaseDrops      `json:"dropped"` // invalid pairs; one entry per case, even if nothing was dropped
 
 	// SideEffects are the watched metrics that look worse beside one that has failed. A waiver of that one alone would not do.
 	SideEffects []MetricResult `json:"-"`

@@ -38,9 +38,8 @@ const (
 	CapacityFile = "capacity.json"
 
 	// The following files exist only in sessions that compare arms (two or more builds or configurations).
-	ExperimentFile = "ab.json"         // the arms, and how they are compared
-	SentinelsFile  = "sentinels.jsonl" // only of older releases: the machine's speed just before each trial
-	ProfiledFile   = "profiled.jsonl"  // extra trials with CPU profiles; they explain a verdict but do not affect it
+	ExperimentFile = "ab.json"        // the arms, and how they are compared
+	ProfiledFile   = "profiled.jsonl" // extra trials with CPU profiles; they explain a verdict but do not affect it
 )
 
 // HistogramsFile is a file in a trial's RunDir. It holds the trial's Latency with all histograms, including any that the

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"felix/internal/judge/contrast"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
@@ -142,7 +141,7 @@ func seenRemarks(prefix string, v *verdict.Verdict, words verdict.Wording) (seen
 	return seen
 }
 
-// remarks returns the footnotes of a verdict. Slow modes and changes of the machine are details, because they are among
+// remarks returns the footnotes of a verdict. Slow modes are details, because they are among
 // the reasons, or what was seen, if they matter.
 func remarks(v *verdict.Verdict, words verdict.Wording) (all []display.Remark) {
 	const base, head = verdict.BaseSide, verdict.HeadSide
@@ -170,10 +169,6 @@ func remarks(v *verdict.Verdict, words verdict.Wording) (all []display.Remark) {
 		}
 		add("slow mode", true, verdict.Reason{Case: m.Case}.Saying("%s %d, %s %d of %d trials each, p %s%s",
 			base, m.Base, head, m.Head, m.N, verdict.PValueText(m.P), unjudged))
-	}
-	for _, s := range v.Sentinels {
-		add("machine", true, verdict.Reason{}.Saying("%s speed for %s: %s, n=%d, changed: %v",
-			s.Name, head, contrast.Within(s.Ratio, s.Low, s.High), s.N, s.SpeedChanged))
 	}
 	return all
 }

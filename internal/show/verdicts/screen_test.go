@@ -336,7 +336,7 @@ func TestSingleCaseShowsItsMainFigure(t *testing.T) {
 	x := &gate.Experiment{Kind: gate.KindAB, Arms: []gate.Arm{{Name: pairing.Base}, {Name: pairing.Head}}}
 	records := pairtest.Session(12, x.ArmNames(), pairtest.ThroughputCase)
 	for _, r := range records {
-		if *r.Arm == pairing.Head && r.Kind != pairing.SentinelKind {
+		if *r.Arm == pairing.Head {
 			pairtest.Set(r, 0, 0.5)
 		}
 	}

@@ -65,7 +65,6 @@ func TestGoldenTables(t *testing.T) {
 		Shown: []verdict.MetricResult{metric("payload=256 batch=1", runrecord.MaxLatency, "ns", 4e9, 1e-5, verdict.CannotJudge)},
 		Modes: []verdict.SlowModeResult{{Case: "payload=4096 batch=64", SlowTrials: verdict.SlowTrials{N: 20, Head: 6}, P: 0.01, Judged: true, Regression: true},
 			{Case: "payload=256 batch=1", SlowTrials: verdict.SlowTrials{N: 1}, P: nan}},
-		Sentinels: []verdict.SentinelResult{{Name: "cpu", N: 20, Ratio: 1.001, Low: 0.99, High: 1.01}},
 		Dropped: []verdict.CaseDrops{{Case: "payload=256 batch=1", Pairs: 20, Dropped: 3, Head: verdict.ArmDrops{Invalid: 3, Reasons: map[string]int{"shortfall": 3}}},
 			{Case: "payload=4096 batch=64", Pairs: 20}},
 	}

@@ -81,7 +81,6 @@ func NewSimulated(pairs int, cases ...runrecord.Case) *Simulated {
 		for index := range pairs + 1 {
 			paired.Pairs = append(paired.Pairs, pairing.Pair{
 				Index: index, Discarded: index == 0, Base: Trial(c, pairing.Base, 0), Head: Trial(c, pairing.Head, 0),
-				Sentinels: []pairing.Sentinel{{Name: "cpu", Base: 1000, Head: 1000}, {Name: "loopback", Base: 1e9, Head: 1e9}},
 			})
 		}
 		g.Cases = append(g.Cases, paired)
@@ -91,15 +90,14 @@ func NewSimulated(pairs int, cases ...runrecord.Case) *Simulated {
 
 // World describes the true effects in a simulation, as logarithms. Positive values are worse.
 type World struct {
-	SD       float64       // standard deviation of d, per pair
-	Effect   [2][2]float64 // how much worse head is, by case and metric
-	Drift    float64       // of all metrics, from the first trial to the last
-	Second   float64       // penalty for running second in a pair
-	Slow     [2]float64    // chance of a slow trial in base and head, for the first metric of the first case
-	SlowBy   float64       // how much slower such a trial is
-	Sentinel float64       // how much slower the sentinel is beside head
-	Invalid  [2]float64    // chance of a disturbed trial
-	Faulty   [2]float64    // chance of a trial that loses messages
+	SD      float64       // standard deviation of d, per pair
+	Effect  [2][2]float64 // how much worse head is, by case and metric
+	Drift   float64       // of all metrics, from the first trial to the last
+	Second  float64       // penalty for running second in a pair
+	Slow    [2]float64    // chance of a slow trial in base and head, for the first metric of the first case
+	SlowBy  float64       // how much slower such a trial is
+	Invalid [2]float64    // chance of a disturbed trial
+	Faulty  [2]float64    // chance of a trial that loses messages
 }
 
 // Fill sets the values of all records. The arms run in the order that Orders returns.
@@ -128,9 +126,6 @@ func (g *Simulated) Fill(w *World, rng *rand.Rand, seed uint64) {
 				} else if x < w.Invalid[side]+w.Faulty[side] {
 					Lose(r)
 				}
-			}
-			for s := range p.Sentinels {
-				p.Sentinels[s].Base, p.Sentinels[s].Head = math.Exp(0.02*rng.NormFloat64()), math.Exp(0.02*rng.NormFloat64()-w.Sentinel)
 			}
 		}
 	}
@@ -170,7 +165,7 @@ func (g *Simulated) InSlices(base, head, sd float64, alone int, rng *rand.Rand) 
 // One returns an effect on the delivered rate of the first case alone. Ratio is how much worse head is.
 func One(ratio float64) [2][2]float64 { return [2][2]float64{{math.Log(ratio), 0}} }
 
-// Session returns the records of a session: pairs of the arms for each case, with the discarded pair and the sentinels.
+// Session returns the records of a session: pairs of the arms for each case, with the discarded pair.
 func Session(pairs int, arms []string, cases ...runrecord.Case) []*runrecord.Record {
 	var out []*runrecord.Record
 	at := time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
@@ -178,13 +173,9 @@ func Session(pairs int, arms []string, cases ...runrecord.Case) []*runrecord.Rec
 		for _, c := range cases {
 			for _, arm := range arms {
 				r := Trial(c, arm, 0.001*float64(pair))
-				s := &runrecord.Record{Kind: pairing.SentinelKind, Case: c, Arm: &arm}
-				s.Rates.DeliveredMsgsPerSec, s.Rates.DeliveredBytesPerSec = new(1000.0), new(1e9)
-				for _, r := range []*runrecord.Record{r, s} {
-					at = at.Add(time.Second)
-					r.StartedAt, r.Pair, r.Order, r.RunID = at, new(pair), new(len(out)), fmt.Sprint("run-", len(out))
-					out = append(out, r)
-				}
+				at = at.Add(time.Second)
+				r.StartedAt, r.Pair, r.Order, r.RunID = at, new(pair), new(len(out)), fmt.Sprint("run-", len(out))
+				out = append(out, r)
 			}
 		}
 	}

@@ -179,11 +179,8 @@ func (x *Engine) sayAndNote(text string) {
 // Interrupted reports whether the user has pressed Ctrl-C.
 func (x *Engine) Interrupted() bool { return x.Stops.Soft.Err() != nil }
 
-// Records returns the input of the verdict: the trials, followed by the checks of the machine's speed.
-func (x *Engine) Records() []*runrecord.Record {
-	records := session.RecordsOf(x.Session.Done)
-	return append(records, x.Session.Sentinels...)
-}
+// Records returns the input of the verdict.
+func (x *Engine) Records() []*runrecord.Record { return session.RecordsOf(x.Session.Done) }
 
 // runsInTurns reports whether the arms run concurrently in the case, and publish in turns. They do so where
 // possible, because changes in the machine's speed then affect them alike.

@@ -49,7 +49,7 @@ func (o *options) configure(c *cmd.Console) (*engine.Draft, error) {
 		return nil, err
 	}
 	d := o.NewDraft()
-	d.Spec, err = verdict.Spec{Looks: looks, MaxPairs: rank.MaxRounds, Limits: o.limits, SentinelOptional: true}.Resolve()
+	d.Spec, err = verdict.Spec{Looks: looks, MaxPairs: rank.MaxRounds, Limits: o.limits}.Resolve()
 	if err != nil {
 		return nil, cli.Usagef("correct the limit", "%w", err)
 	}

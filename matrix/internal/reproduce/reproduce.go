@@ -169,12 +169,8 @@ func (r *reproduction) judge(pairs int) (stop bool) {
 	return true
 }
 
-// hasValidTrial reports whether any record is that of a valid trial. Sentinel records do not count:
-// they are speed checks of the machine.
 func hasValidTrial(records []*runrecord.Record) bool {
-	return slices.ContainsFunc(records, func(record *runrecord.Record) bool {
-		return record.Valid && record.Kind != pairing.SentinelKind
-	})
+	return slices.ContainsFunc(records, func(record *runrecord.Record) bool { return record.Valid })
 }
 
 // findBuilds returns the sources of the base and head builds. Normally both are the build given by --build. If the claim

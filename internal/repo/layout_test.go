@@ -86,7 +86,7 @@ var (
 	// small are packages that every package may import.
 	small = []string{
 		"internal/show/display", "internal/small/enum", "internal/show/markup", "internal/small/optional", "internal/small/phrase", "internal/small/quantity", "internal/small/secret",
-		"internal/small/felixenv", "internal/small/typo",
+		"internal/small/felixenv", "internal/small/textfile", "internal/small/typo",
 	}
 	forTests = []string{
 		"internal/testkit/racetest", "internal/testkit/servertest", "internal/testkit/faults", "internal/testkit/casetest", "broker/internal/brokertest",

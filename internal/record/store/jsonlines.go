@@ -97,9 +97,6 @@ func readNumbered(r io.Reader, name string, onRecord func(line int, r *runrecord
 	return readLines(r, name, func(_ int, text []byte) (*runrecord.Record, error) { return runrecord.Parse(text) }, onRecord, onBadLine)
 }
 
-// byteOrderMark is the UTF-8 BOM, which some editors write at the start of a file.
-const byteOrderMark = "\xef\xbb\xbf"
-
 // readObject decodes a file that holds a single JSON object, such as CapacityFile, and checks the object's schema. It
 // returns nil, nil if the file does not exist.
 func readObject[T any](dir, file, schema string) (*T, error) {

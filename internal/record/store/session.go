@@ -18,6 +18,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
+	"felix/internal/small/textfile"
 )
 
 // SessionSchema is the format version of the session.json files that this code writes.
@@ -231,7 +232,10 @@ func ReadSession(dir string) (*Session, error) {
 // ParseSession decodes the content of session.json. It accepts a byte order mark, and ignores unknown fields, which a
 // newer version with the same schema may write.
 func ParseSession(b []byte) (*Session, error) {
-	b = bytes.TrimPrefix(b, []byte(byteOrderMark))
+	b, err := textfile.Decode(b)
+	if err != nil {
+		return nil, err
+	}
 	if err := runrecord.CheckSchema(b, SessionSchema); err != nil {
 		return nil, err
 	}

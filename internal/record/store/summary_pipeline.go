@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"felix/internal/record/runrecord"
+	"felix/internal/small/textfile"
 )
 
 // chunkBytes is the size of the pieces that workers decode. It is large enough to make the hand-over
@@ -87,7 +88,7 @@ func newPipeline(workers int) *pipeline {
 
 // split cuts r into chunks and submits them, until r ends or fails or ctx is cancelled.
 func (p *pipeline) split(ctx context.Context, r io.Reader) error {
-	br := bufio.NewReaderSize(r, readBufferBytes)
+	br := bufio.NewReaderSize(textfile.NewReader(bufio.NewReaderSize(r, readBufferBytes)), readBufferBytes) // the decoder asks for only 4 KiB
 	nextLine := 1
 	for {
 		c := &chunk{firstLine: nextLine, text: p.buffer(), decoded: make(chan struct{})}
@@ -190,11 +191,7 @@ func (c *chunk) decode(parse lineParser) {
 		if line.err != nil {
 			continue
 		}
-		text := c.text[line.from:line.to]
-		if c.firstLine+i == 1 {
-			text = bytes.TrimPrefix(text, []byte(byteOrderMark))
-		}
-		if text = bytes.TrimSpace(text); len(text) > 0 {
+		if text := bytes.TrimSpace(c.text[line.from:line.to]); len(text) > 0 {
 			line.record, line.err = parse(c.firstLine+i, text)
 		}
 	}

@@ -10,23 +10,23 @@ import (
 	"unicode/utf16"
 )
 
+func inUTF16(order binary.AppendByteOrder, text string) (encoded []byte) {
+	for _, unit := range utf16.Encode([]rune(text)) {
+		encoded = order.AppendUint16(encoded, unit)
+	}
+	return encoded
+}
+
 // savedForms returns text as editors and shells save it.
 func savedForms(text string) map[string][]byte {
-	inUTF16 := func(order binary.AppendByteOrder, text string) (encoded []byte) {
-		for _, unit := range utf16.Encode([]rune(text)) {
-			encoded = order.AppendUint16(encoded, unit)
-		}
-		return encoded
-	}
 	windows := strings.ReplaceAll(text, "\n", "\r\n")
 	return map[string][]byte{
-		"clean":                  []byte(text),
-		"CRLF":                   []byte(windows),
-		"byte order mark":        []byte("\ufeff" + windows),
-		"UTF-16":                 inUTF16(binary.LittleEndian, "\ufeff"+windows),
-		"UTF-16, big-endian":     inUTF16(binary.BigEndian, "\ufeff"+windows),
-		"UTF-16 without a mark":  inUTF16(binary.LittleEndian, windows),
-		"big-endian and no mark": inUTF16(binary.BigEndian, windows),
+		"clean":              []byte(text),
+		"CRLF":               []byte(windows),
+		"byte order mark":    []byte("\ufeff" + windows),
+		"UTF-16":             inUTF16(binary.LittleEndian, "\ufeff"+windows),
+		"UTF-16, big-endian": inUTF16(binary.BigEndian, "\ufeff"+windows),
+		"joined":             []byte("\ufeff" + windows[:3] + "\ufeff" + windows[3:]),
 	}
 }
 
@@ -50,6 +50,18 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 			if got, err := ReadFile(file); err != nil || got != strings.TrimSpace(text) {
 				t.Errorf("%s: ReadFile = %q, %v, want %q", form, got, err, strings.TrimSpace(text))
 			}
+		}
+	}
+}
+
+func TestUTF16WithoutMarkIsRefused(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "token")
+	for _, order := range []binary.AppendByteOrder{binary.LittleEndian, binary.BigEndian} {
+		if err := os.WriteFile(file, inUTF16(order, "token\r\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := ReadFile(file); got != "" || err == nil || !strings.Contains(err.Error(), "saved as UTF-8") {
+			t.Errorf("%v: got %q, %v, want the advice to save it as UTF-8", order, got, err)
 		}
 	}
 }

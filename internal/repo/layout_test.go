@@ -86,7 +86,7 @@ var (
 	// small are packages that every package may import.
 	small = []string{
 		"internal/show/display", "internal/small/enum", "internal/show/markup", "internal/small/optional", "internal/small/phrase", "internal/small/quantity", "internal/small/secret",
-		"internal/small/felixenv", "internal/small/textfile", "internal/small/typo",
+		"internal/small/felixenv", "internal/small/textfile", "internal/small/typo", "internal/small/yamlfile",
 	}
 	forTests = []string{
 		"internal/testkit/racetest", "internal/testkit/servertest", "internal/testkit/faults", "internal/testkit/casetest", "broker/internal/brokertest",
@@ -156,7 +156,7 @@ var dependencyRules = []struct {
 	{"github.com/spf13/pflag", []string{"internal/cli/...", "internal/plan/deployment", "latencydemo/bench", "matrix/...", "analysis", "broker/brokerd",
 		"latencydemo/internal/options", "latencydemo/internal/calibrate", "latencydemo/internal/capacity"}, "flags belong to commands"},
 	{"gopkg.in/yaml.v3", []string{"internal/felix/settings", "internal/plan/grid", "internal/plan/omb", "internal/judge/gatefile",
-		"internal/plan/deployment", "internal/plan/deployment/foreign", "presets"}, "settings, grids, workloads, gates, targets and profiles are the only YAML"},
+		"internal/plan/deployment", "internal/plan/deployment/foreign", "internal/small/yamlfile", "presets"}, "settings, grids, workloads, gates, targets and profiles are the only YAML"},
 	{"github.com/prometheus/", []string{"broker/internal/metrics", "latencydemo/internal/prompage"}, "only brokerd exports metrics, and one package reads them"},
 	{"github.com/golang-jwt/", []string{"broker"}, "the broker checks tokens, nobody else"},
 	{"golang.org/x/term", []string{"internal/show/display"}, "one package knows what a terminal is"},

@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"strings"
+
+	"felix/internal/small/yamlfile"
 )
 
 // Layers holds the sources from which LoadAll reads settings. They are listed from lowest to
@@ -95,7 +97,7 @@ func (ld *loader) readPresets(presets []Layer) error {
 
 // readUserYAML applies the user's file. The origin of each value names the file and the line.
 func (ld *loader) readUserYAML(data []byte, file string) error {
-	originOf := func(line int) string { return "yaml " + yamlPosition(file, line) }
+	originOf := func(line int) string { return "yaml " + yamlfile.Position(file, line) }
 	return ld.readYAML(data, file, originOf)
 }
 

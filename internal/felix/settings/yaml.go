@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"gopkg.in/yaml.v3"
+
+	"felix/internal/small/yamlfile"
 )
 
 // The tags that the YAML library gives to scalars, according to how they are written.
@@ -18,7 +20,7 @@ const (
 // under the name of their section, such as "broker:". data may be empty. name identifies the document in errors. originOf returns the origin to record
 // for the value on a given line.
 func (ld *loader) readYAML(data []byte, name string, originOf func(line int) string) error {
-	root, err := YAMLRoot(data, name, "write settings as lines of key: value")
+	root, err := yamlfile.Root(data, name, "write settings as lines of key: value")
 	if err != nil || root == nil {
 		return err
 	}
@@ -28,7 +30,7 @@ func (ld *loader) readYAML(data []byte, name string, originOf func(line int) str
 	}
 	for i, entry := range entries {
 		key := entry.key
-		where := yamlPosition(name, key.Line)
+		where := yamlfile.Position(name, key.Line)
 		if first := slices.IndexFunc(entries[:i], entry.overlaps); first >= 0 {
 			what := fmt.Sprintf("%s is set twice, first on line %d", key.Value, entries[first].key.Line)
 			return &Error{Where: where, What: what, Hint: "leave one of them out"}
@@ -41,7 +43,7 @@ func (ld *loader) readYAML(data []byte, name string, originOf func(line int) str
 			section:  entry.section,
 			key:      key.Value,
 			origin:   originOf(key.Line),
-			errorPos: yamlPosition(name, entry.value.Line),
+			errorPos: yamlfile.Position(name, entry.value.Line),
 			parse:    func(k *Key) (any, error) { return k.parseNode(entry.value) },
 		})
 		if err != nil {
@@ -73,20 +75,20 @@ func settingEntries(n *yaml.Node, section, name string) ([]settingEntry, error) 
 		return nil, nil
 	}
 	if n.Kind != yaml.MappingNode {
-		return nil, &Error{Where: yamlPosition(name, n.Line), What: "want lines of key: value", Hint: hint}
+		return nil, &Error{Where: yamlfile.Position(name, n.Line), What: "want lines of key: value", Hint: hint}
 	}
 	var entries []settingEntry
 	for _, entry := range mappingEntries(n) {
 		if entry.key.Kind != yaml.ScalarNode {
 			const what = "a key is a list or a mapping: want a name"
-			return nil, &Error{Where: yamlPosition(name, entry.key.Line), What: what, Hint: hint}
+			return nil, &Error{Where: yamlfile.Position(name, entry.key.Line), What: what, Hint: hint}
 		}
 		isSection := slices.ContainsFunc(tables(), func(t *table) bool { return t.section == entry.key.Value })
 		if section != anySection || !isSection {
 			entries = append(entries, settingEntry{entry, section})
 			continue
 		}
-		inner, err := settingEntries(unalias(entry.value), entry.key.Value, name)
+		inner, err := settingEntries(entry.value, entry.key.Value, name)
 		if err != nil {
 			return nil, err
 		}
@@ -98,7 +100,6 @@ func settingEntries(n *yaml.Node, section, name string) ([]settingEntry, error) 
 // parseNode parses and validates the YAML value of setting k. Numbers and switches are read from their
 // text, like flags, so quotes make no difference and 010 is not 8.
 func (k *Key) parseNode(n *yaml.Node) (any, error) {
-	n = unalias(n)
 	if n.Tag == tagNull {
 		return nil, errors.New("no value: leave the key out for its default")
 	}
@@ -172,7 +173,6 @@ func mappingEntries(mapping *yaml.Node) []mappingEntry {
 
 // textNode returns the value of a string node. Other scalars, such as an unquoted number, are errors.
 func textNode(n *yaml.Node) (string, error) {
-	n = unalias(n)
 	if n.Kind != yaml.ScalarNode {
 		return "", errors.New("want text")
 	}
@@ -180,12 +180,4 @@ func textNode(n *yaml.Node) (string, error) {
 		return "", fmt.Errorf("%s: want text, in quotes", n.Value)
 	}
 	return n.Value, nil
-}
-
-// unalias follows an alias: in YAML, *name repeats the value that is marked with &name.
-func unalias(n *yaml.Node) *yaml.Node {
-	if n.Kind == yaml.AliasNode && n.Alias != nil {
-		return n.Alias
-	}
-	return n
 }

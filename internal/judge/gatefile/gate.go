@@ -15,7 +15,6 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"felix/internal/felix/settings"
 	"felix/internal/judge/absolute"
 	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
@@ -23,6 +22,7 @@ import (
 	"felix/internal/record/store"
 	"felix/internal/small/optional"
 	"felix/internal/small/typo"
+	"felix/internal/small/yamlfile"
 )
 
 // Gate is a parsed gate file, which says what to measure and when to fail. For example:
@@ -76,7 +76,7 @@ func Find(name string, builtIn func(name string) (file string, text []byte), now
 // grids: then they get the defaults of package verdict. Unknown keys and
 // invalid values are errors, which are prefixed with name. now decides which waivers have expired.
 func Parse(name string, text []byte, now time.Time) (*Gate, error) {
-	root, err := settings.YAMLRoot(text, name, "write a gate as lines of key: value, such as grids: [ci-latency]")
+	root, err := yamlfile.Root(text, name, "write a gate as lines of key: value, such as grids: [ci-latency]")
 	if err != nil {
 		return nil, err
 	}

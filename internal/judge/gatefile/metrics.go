@@ -61,9 +61,6 @@ func parseMargins(n *yaml.Node, gate verdict.Margin, inherited verdict.Margins) 
 }
 
 func parseMargin(n *yaml.Node, gate verdict.Margin) (verdict.Margin, error) {
-	if n.Kind == yaml.AliasNode {
-		n = n.Alias
-	}
 	var m margin
 	var err error
 	if n.Kind == yaml.ScalarNode {

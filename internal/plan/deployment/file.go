@@ -13,9 +13,9 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"felix/internal/cli"
-	"felix/internal/felix/settings"
 	"felix/internal/plan/deployment/foreign"
 	"felix/internal/small/typo"
+	"felix/internal/small/yamlfile"
 )
 
 // A target file is a YAML mapping whose keys are the flags of a target, and system and system_set:
@@ -62,8 +62,8 @@ func readFile(name string, environ []string) (Target, error) {
 	if err != nil {
 		return Target{}, cli.Usagef("give a file that describes the server", "--target: %w", err)
 	}
-	root, err := settings.YAMLRoot(data, name, fileHint)
-	if syntax, ok := errors.AsType[*settings.Error](err); ok {
+	root, err := yamlfile.Root(data, name, fileHint)
+	if syntax, ok := errors.AsType[*yamlfile.Error](err); ok {
 		return Target{}, &cli.UsageError{Err: err, Hint: syntax.Hint}
 	}
 	if err != nil {
@@ -83,7 +83,7 @@ func readFile(name string, environ []string) (Target, error) {
 func (r *fileReader) readKeys(root *yaml.Node) {
 	lineOf := map[string]int{}
 	for i := 0; i+1 < len(root.Content); i += 2 {
-		key, value := root.Content[i], resolveAlias(root.Content[i+1])
+		key, value := root.Content[i], root.Content[i+1]
 		name := optionName(key.Value)
 		if first, twice := lineOf[name]; twice {
 			r.refused.Add(key.Line, "leave one of them out", "%s is given twice, first on line %d", key.Value, first)
@@ -138,7 +138,7 @@ func (r *fileReader) addresses(n *yaml.Node) (string, error) {
 	items := make([]string, len(nodes))
 	var err error
 	for i, node := range nodes {
-		if items[i], err = scalar(resolveAlias(node)); err != nil {
+		if items[i], err = scalar(node); err != nil {
 			return "", err
 		}
 	}
@@ -176,8 +176,6 @@ func (r *fileReader) refuseUnknown(key *yaml.Node, name string) {
 	r.refused.Add(key.Line, hint, "unknown key %q", key.Value)
 }
 
-func resolveAlias(n *yaml.Node) *yaml.Node { return cmp.Or(n.Alias, n) }
-
 // scalar returns a value as it is written, whatever type YAML would give it.
 func scalar(n *yaml.Node) (string, error) {
 	text := strings.TrimSpace(n.Value)
@@ -195,7 +193,7 @@ func (r *fileReader) readSettings(section string, n *yaml.Node) error {
 	r.target.SystemSet = map[string]string{}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		key := n.Content[i]
-		value, err := scalar(resolveAlias(n.Content[i+1]))
+		value, err := scalar(n.Content[i+1])
 		if _, twice := r.target.SystemSet[key.Value]; twice {
 			r.refused.Add(key.Line, "leave one of them out", "%s: %s is given twice", section, key.Value)
 		} else if err != nil {

@@ -140,7 +140,7 @@ func TestGridErrors(t *testing.T) {
 		{"trials", "why: w\ntrials: many\nblocks: [{}]", []string{"g.yml:2:", `trials "many"`}},
 		{"a size's value", "why: w\nsizes: {duration: 10}\nblocks: [{}]", []string{"g.yml:2:", `duration "10"`, "10s"}},
 		{"a size's bound", "why: w\nsizes: {send_window: 1KiB}\nblocks: [{}]", []string{"g.yml:2:", "send_window", "1MiB"}},
-		{"an alias", "why: w\nblocks:\n  - base: &b {payload: 64}\n  - base: *b", []string{"g.yml:4:", "base"}},
+		{"an alias of another kind", "why: &w w\nblocks:\n  - base: *w", []string{"g.yml:3:", "base"}},
 		{"no YAML", "why: w\nblocks: [", []string{"g.yml:", "not YAML"}},
 		{"two documents", "why: w\nblocks: [{}]\n---\nwhy: v", []string{"g.yml:3:", "more than one YAML document"}},
 		{"nothing", "# only talk", []string{"g.yml", "empty"}},

@@ -8,6 +8,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"felix/internal/felix/settings"
+	"felix/internal/small/yamlfile"
 )
 
 // document provides strict accessors for the nodes of a YAML file, so that every mistake in the
@@ -40,7 +41,7 @@ func errorIn(where, hint, format string, args ...any) error {
 // root returns the content of the only YAML document in data.
 func (d document) root(data []byte) (*yaml.Node, error) {
 	const hint = "see the example grids in presets/"
-	root, err := settings.YAMLRoot(data, d.name, hint)
+	root, err := yamlfile.Root(data, d.name, hint)
 	if err != nil {
 		return nil, err
 	}

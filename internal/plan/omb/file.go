@@ -18,6 +18,7 @@ import (
 	"felix/internal/felix/settings"
 	"felix/internal/small/quantity"
 	"felix/internal/small/typo"
+	"felix/internal/small/yamlfile"
 )
 
 // keys are the fields of OMB's class Workload. The last one is of Redpanda's fork.
@@ -39,7 +40,7 @@ func Read(path string) (*File, error) {
 	if err != nil {
 		return nil, &settings.Error{What: "workload: " + err.Error(), Hint: hint, Err: err}
 	}
-	root, err := settings.YAMLRoot(data, path, hint)
+	root, err := yamlfile.Root(data, path, hint)
 	if err != nil {
 		return nil, err
 	}
@@ -50,9 +51,6 @@ func Read(path string) (*File, error) {
 	seen := map[string]bool{}
 	for pair := range slices.Chunk(root.Content, 2) {
 		key, value := pair[0].Value, pair[1]
-		if value.Alias != nil {
-			value = value.Alias
-		}
 		switch {
 		case !slices.Contains(keys, key):
 			return nil, unknownKey(f.position(pair[0]), key)

@@ -19,11 +19,11 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"felix/internal/felix/settings"
 	"felix/internal/small/enum"
 	"felix/internal/small/phrase"
 	"felix/internal/small/secret"
 	"felix/internal/small/typo"
+	"felix/internal/small/yamlfile"
 )
 
 // File is what a foreign file says.
@@ -88,7 +88,7 @@ func RegularText(name string) (text []byte) {
 
 // isNestedYAML reports whether text has mappings below its keys. Properties have none, whatever those are called.
 func isNestedYAML(text []byte) bool {
-	root, err := settings.YAMLRoot(text, "", "")
+	root, err := yamlfile.Root(text, "", "")
 	return err == nil && root != nil && slices.ContainsFunc(root.Content, func(n *yaml.Node) bool { return n.Kind == yaml.MappingNode })
 }
 

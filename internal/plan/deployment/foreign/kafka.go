@@ -13,8 +13,8 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"felix/internal/cli"
-	"felix/internal/felix/settings"
 	"felix/internal/small/phrase"
+	"felix/internal/small/yamlfile"
 )
 
 // javaDefaults are those of the producer of Kafka 4 that differ from the bench's; the timeout does under --fault.
@@ -104,7 +104,7 @@ func (f *File) parseProperties(text string) *properties.Properties {
 // readOMB reads a driver file of the OpenMessaging Benchmark.
 func (f *File) readOMB(text []byte) error {
 	const hint = "want a file like those in driver-kafka/ of the OpenMessaging Benchmark"
-	root, err := settings.YAMLRoot(text, f.name, hint)
+	root, err := yamlfile.Root(text, f.name, hint)
 	if err != nil || root == nil || root.Kind != yaml.MappingNode {
 		return cli.Usagef(hint, "%w", cmp.Or(err, errors.New(f.name+": want keys with values")))
 	}
@@ -115,7 +115,7 @@ func (f *File) readOMB(text []byte) error {
 	}
 	sections := []section{{name: "commonConfig"}, {name: "producerConfig"}, {name: "consumerConfig"}, {name: "topicConfig"}}
 	for pair := range slices.Chunk(root.Content, 2) {
-		key, value := pair[0].Value, cmp.Or(pair[1].Alias, pair[1])
+		key, value := pair[0].Value, pair[1]
 		switch at := slices.IndexFunc(sections, func(s section) bool { return s.name == key }); {
 		case value.Kind != yaml.ScalarNode || value.Style&(yaml.LiteralStyle|yaml.FoldedStyle) == yaml.FoldedStyle:
 			f.Refused.Add(value.Line, hint, "%s: want one value, or lines after |", key)

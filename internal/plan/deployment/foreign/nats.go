@@ -11,8 +11,8 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"felix/internal/felix/settings"
 	"felix/internal/small/secret"
+	"felix/internal/small/yamlfile"
 )
 
 var natsRules = []rule{
@@ -35,7 +35,7 @@ func (f *File) natsContext(text []byte, ours func(string) bool) map[string]strin
 	if object := (map[string]any{}); json.Unmarshal(text, &object) == nil { // YAML forgives more, but lacks some escapes
 		text, _ = json.Marshal(object) // cannot fail
 	}
-	root, err := settings.YAMLRoot(text, f.name, "")
+	root, err := yamlfile.Root(text, f.name, "")
 	if err != nil || root == nil || root.Kind != yaml.MappingNode || root.Style != yaml.FlowStyle {
 		return nil
 	}

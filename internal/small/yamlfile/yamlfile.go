@@ -1,4 +1,5 @@
-package settings
+// Package yamlfile parses a YAML file into nodes without aliases, and says in which line it is wrong.
+package yamlfile
 
 import (
 	"bytes"
@@ -10,19 +11,51 @@ import (
 	"strings"
 
 	"gopkg.in/yaml.v3"
+
+	"felix/internal/small/textfile"
 )
 
-// YAMLRoot returns the root node of the single YAML document in data, or nil if data is empty or
+// Error describes a mistake in a file or a setting: where it was given, what is wrong and how to fix it. Commands print Error() on one
+// line and Hint on the next.
+type Error struct {
+	Where string // optional position, for example "broker.yaml:3", "environment" or "--set subscriber_queue_capacity"
+	What  string // the problem
+	Hint  string // optional advice on how to fix the problem
+	Err   error  // optional underlying error
+}
+
+// Unwrap returns Err.
+func (e *Error) Unwrap() error { return e.Err }
+
+func (e *Error) Error() string {
+	if e.Where == "" {
+		return e.What
+	}
+	return fmt.Sprintf("%s: %s", e.Where, e.What)
+}
+
+// Root returns the root node of the single YAML document in data, or nil if data is empty or
 // contains only comments. Errors are of type *Error and mention name. Syntax errors also carry
 // syntaxHint.
-func YAMLRoot(data []byte, name, syntaxHint string) (*yaml.Node, error) {
+func Root(data []byte, name, syntaxHint string) (*yaml.Node, error) {
+	data, err := textfile.Decode(data)
+	if err != nil {
+		return nil, &Error{Where: name, What: err.Error(), Hint: syntaxHint}
+	}
 	root, err := decodeRoot(data, name, syntaxHint)
 	if err != nil || root != nil && hasMisreadSpace(root) {
 		if cause := wrongSpace(data, name, err != nil); cause != nil {
 			return nil, cause
 		}
 	}
-	return root, err
+	if root == nil {
+		return nil, err
+	}
+	r := resolver{name: name, sizes: map[*yaml.Node]int{}}
+	if _, err := r.resolve(root); err != nil {
+		return nil, err
+	}
+	return root, nil
 }
 
 // noBreakSpace comes along when text is copied from a web page. To YAML it is a letter.
@@ -45,7 +78,7 @@ var (
 // something else for such a line, often in another line. Tabs are suspect only after a syntax error.
 func wrongSpace(data []byte, name string, suspectTabs bool) error {
 	for i, line := range strings.Split(string(data), "\n") {
-		where := yamlPosition(name, i+1)
+		where := Position(name, i+1)
 		line = strings.TrimSuffix(line, "\r")
 		switch {
 		case strings.HasPrefix(strings.TrimLeft(line, " "), "#"):
@@ -74,7 +107,7 @@ func decodeRoot(data []byte, name, syntaxHint string) (*yaml.Node, error) {
 	err = dec.Decode(&second)
 	if err == nil {
 		return nil, &Error{
-			Where: yamlPosition(name, second.Line),
+			Where: Position(name, second.Line),
 			What:  "the file has more than one YAML document",
 			Hint:  "write everything in one document, without ---",
 		}
@@ -87,7 +120,7 @@ func decodeRoot(data []byte, name, syntaxHint string) (*yaml.Node, error) {
 		return nil, nil
 	}
 	root := doc.Content[0]
-	if root.Kind == yaml.ScalarNode && root.Tag == tagNull {
+	if root.Kind == yaml.ScalarNode && root.Tag == "!!null" {
 		return nil, nil
 	}
 	return root, nil
@@ -109,4 +142,5 @@ func syntaxError(name, hint string, err error) error {
 	return &Error{Where: where, What: "not YAML: " + strings.TrimPrefix(what, "yaml: "), Hint: hint}
 }
 
-func yamlPosition(name string, line int) string { return fmt.Sprintf("%s:%d", name, line) }
+// Position returns the form of Error.Where for a line of a file.
+func Position(name string, line int) string { return fmt.Sprintf("%s:%d", name, line) }

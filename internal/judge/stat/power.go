@@ -3,7 +3,8 @@ package stat
 import (
 	"math"
 
-	"gonum.org/v1/gonum/mathext"
+	gonumstat "gonum.org/v1/gonum/stat"
+	"gonum.org/v1/gonum/stat/distuv"
 )
 
 // DetectableShift returns the minimum detectable effect of SignedRank on n paired differences with
@@ -41,24 +42,17 @@ func tTestDetectableEffect(n int, alpha, power float64) float64 {
 	df := float64(n - 1) // degrees of freedom
 	critical := StudentQuantile(1-alpha, df)
 	statisticSD := math.Sqrt(1 + critical*critical/(2*df))
-	margin := normalQuantile(power) * statisticSD
+	margin := distuv.UnitNormal.Quantile(power) * statisticSD
 	return critical + margin
 }
 
-// StudentQuantile returns the p-quantile of Student's t distribution with df degrees of freedom. It
-// inverts the incomplete beta function, which gives the two-sided tail probability (Abramowitz and
-// Stegun, 26.7.1).
-func StudentQuantile(p, df float64) float64 {
-	if p < 0.5 {
-		return -StudentQuantile(1-p, df)
-	}
-	bothTails := 2 * (1 - p)
-	x := mathext.InvRegIncBeta(df/2, 0.5, bothTails) // x = df / (df + t^2), solved for t below
-	return math.Sqrt(df * (1/x - 1))
-}
+// StudentQuantile returns the p-quantile of Student's t distribution with df degrees of freedom.
+func StudentQuantile(p, df float64) float64 { return distuv.StudentsT{Sigma: 1, Nu: df}.Quantile(p) }
 
 // StudentP returns the two-sided tail probability of t, with df degrees of freedom. StudentQuantile inverts it.
-func StudentP(t, df float64) float64 { return mathext.RegIncBeta(df/2, 0.5, df/(df+t*t)) }
+func StudentP(t, df float64) float64 {
+	return 2 * distuv.StudentsT{Sigma: 1, Nu: df}.Survival(math.Abs(t))
+}
 
 // StandardDeviation returns the sample standard deviation, which divides by n - 1. It is NaN for
 // fewer than two values. NaNs are ignored.
@@ -67,13 +61,5 @@ func StandardDeviation(xs []float64) float64 {
 	if len(s) < 2 {
 		return math.NaN()
 	}
-	mean := 0.0
-	for i, x := range s {
-		mean += (x - mean) / float64(i+1) // running mean, because a sum could overflow
-	}
-	squares := 0.0
-	for _, x := range s {
-		squares += (x - mean) * (x - mean)
-	}
-	return math.Sqrt(squares / float64(len(s)-1))
+	return gonumstat.StdDev(s, nil)
 }

@@ -4,8 +4,8 @@ import (
 	"math"
 
 	"gonum.org/v1/gonum/floats"
-	"gonum.org/v1/gonum/mathext"
 	"gonum.org/v1/gonum/stat/combin"
+	"gonum.org/v1/gonum/stat/distuv"
 
 	"felix/internal/small/optional"
 )
@@ -40,13 +40,12 @@ func ClopperPearson(k, n int, level float64) Share {
 }
 
 // lowestShare returns the true share at which k or more successes in n trials have probability
-// tail. That probability is an incomplete beta function of the share, so the inverse gives the
-// share.
+// tail. As a function of the share, that probability is a beta distribution.
 func lowestShare(k, n int, tail float64) float64 {
 	if k == 0 {
 		return 0
 	}
-	return mathext.InvRegIncBeta(float64(k), float64(n-k+1), tail)
+	return distuv.Beta{Alpha: float64(k), Beta: float64(n - k + 1)}.Quantile(tail)
 }
 
 // highestShare returns the true share at which k or fewer successes in n trials have probability
@@ -55,21 +54,16 @@ func highestShare(k, n int, tail float64) float64 {
 	if k == n {
 		return 1
 	}
-	return mathext.InvRegIncBeta(float64(k+1), float64(n-k), 1-tail)
+	return distuv.Beta{Alpha: float64(k + 1), Beta: float64(n - k)}.Quantile(1 - tail)
 }
 
 // BinomialCDF returns the probability of at most k successes in n trials that each succeed with
 // probability p. It is NaN if n is negative or p is outside 0 to 1.
 func BinomialCDF(k, n int, p float64) float64 {
-	switch {
-	case n < 0 || !isProbability(p):
+	if n < 0 || !isProbability(p) {
 		return math.NaN()
-	case k < 0:
-		return 0
-	case k >= n:
-		return 1
 	}
-	return mathext.RegIncBeta(float64(n-k), float64(k+1), 1-p) // Abramowitz and Stegun, 26.5.24
+	return distuv.Binomial{N: float64(n), P: p}.CDF(float64(k))
 }
 
 // isProbability reports whether p is in [0, 1]. It is false for NaN.

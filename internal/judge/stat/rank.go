@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"gonum.org/v1/gonum/floats"
+	"gonum.org/v1/gonum/stat/distuv"
 )
 
 // Test is the result of a rank test, MannWhitney or SignedRank. If there was nothing to compare,
@@ -72,16 +73,10 @@ func normalTails(statistic, mean, variance float64) tails {
 	}
 	sd := math.Sqrt(variance)
 	return tails{
-		less:    normalCDF((statistic - mean + continuityCorrection) / sd),
-		greater: normalCDF((mean - statistic + continuityCorrection) / sd),
+		less:    distuv.UnitNormal.CDF((statistic - mean + continuityCorrection) / sd),
+		greater: distuv.UnitNormal.CDF((mean - statistic + continuityCorrection) / sd),
 	}
 }
-
-// normalCDF is the standard normal distribution function.
-func normalCDF(z float64) float64 { return math.Erfc(-z/math.Sqrt2) / 2 }
-
-// normalQuantile is the inverse of normalCDF.
-func normalQuantile(p float64) float64 { return -math.Sqrt2 * math.Erfcinv(2*p) }
 
 // midranks returns the rank of each value, from 1. Tied values share their mean rank: the values
 // 30, 10, 30, 20 have the ranks 3.5, 1, 3.5, 2. The values must not contain NaN.
@@ -179,11 +174,11 @@ func intervalRankExact(counts []float64, total, level float64) (k int, coverage 
 func intervalRankNormal(mean, sd, level float64) (k int, coverage float64) {
 	coverageOf := func(k int) float64 {
 		z := (float64(k) - continuityCorrection - mean) / sd
-		return 1 - 2*normalCDF(z)
+		return 1 - 2*distuv.UnitNormal.CDF(z)
 	}
 	// Solve coverageOf(k) = level, and round down, because a lower k covers more.
 	tail := (1 - level) / 2
-	idealK := mean + continuityCorrection + sd*normalQuantile(tail)
+	idealK := mean + continuityCorrection + sd*distuv.UnitNormal.Quantile(tail)
 	k = max(1, int(min(mean, idealK)))
 	if k > 1 && coverageOf(k) < level { // a rounding error lifted idealK to the next integer
 		k--

@@ -58,14 +58,3 @@ func TestNormalApproximationMeetsExact(t *testing.T) {
 		}
 	}
 }
-
-func TestNormalDistribution(t *testing.T) {
-	for z, want := range map[float64]float64{0: 0.5, 1: 0.8413447461, 1.959963985: 0.975, -1.644853627: 0.05, 3: 0.9986501020} {
-		if got := normalCDF(z); math.Abs(got-want) > 1e-9 {
-			t.Errorf("normalCDF(%v) = %v, want %v", z, got, want)
-		}
-		if got := normalQuantile(want); math.Abs(got-z) > 1e-6 {
-			t.Errorf("normalQuantile(%v) = %v, want %v", want, got, z)
-		}
-	}
-}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"gonum.org/v1/gonum/stat/distuv"
 )
 
 // Point is an observation of Y at X. Both must be finite.
@@ -49,7 +51,7 @@ func SlopeWithin(groups [][]Point, level float64) (slope float64, iv Interval) {
 		}
 		return lines[len(lines)-1].slope
 	}
-	if reach := normalQuantile((1+level)/2) * math.Sqrt(variance); reach < total {
+	if reach := distuv.UnitNormal.Quantile((1+level)/2) * math.Sqrt(variance); reach < total {
 		iv.Low, iv.High = atWeight((total-reach)/2), atWeight((total+reach)/2)
 	}
 	return atWeight(total / 2), iv

@@ -2,7 +2,6 @@ package meters
 
 import (
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -302,10 +301,10 @@ func TestMetersParse(t *testing.T) {
 	}
 }
 
-// A file may be cut short anywhere, and a newer kernel may answer otherwise.
+// A file may be cut short anywhere.
 func TestMetersTakeAnyText(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	words := []string{"cpu", "cpu0", " ", " ", "\n", "\nTcp: ", "1", "-1", "99999999999999999999", ")", "throttled_usec ", "\x00", "\x14\x00", "\x01"}
+	words := []string{"cpu", "cpu0", " ", " ", "\n", "\nTcp: ", "1", "-1", "99999999999999999999", ")", "throttled_usec ", "\x00"}
 	for range 5000 {
 		var b strings.Builder
 		for range random.IntN(80) {
@@ -314,10 +313,6 @@ func TestMetersTakeAnyText(t *testing.T) {
 		text := b.String()
 		_, _ = (&OthersMeter{steal: make([]tally, 1)}).readCPULines(text)
 		_ = stateLetter(text)
-		answer := append(make([]byte, unix.NLMSG_HDRLEN+diagMessageBytes), text...)
-		binary.NativeEndian.PutUint16(answer[4:], unix.SOCK_DIAG_BY_FAMILY)
-		answer[unix.NLMSG_HDRLEN+1] = unix.BPF_TCP_ESTABLISHED
-		_, _ = parseDiagAnswer(answer[:random.IntN(len(answer)+1)])
 		if n := min(procfs.NumberAt(text, 2), machineRetransmits(text)); n < Unknown {
 			t.Fatalf("%q gives %d", text, n)
 		}

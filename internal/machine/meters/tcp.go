@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/machine/netstat"
 	"felix/internal/machine/procfs"
 )
 
@@ -22,7 +23,7 @@ const (
 // peer on another machine it sees only whether segments have arrived out of order, which counts as one. Read makes no
 // garbage, and only calls that do not block. It is not safe for concurrent use.
 type RetransmitMeter struct {
-	diag     *tcpDiag
+	diag     *netstat.Diag
 	ends     []meteredEnd
 	complete bool // no end is left out
 
@@ -47,7 +48,7 @@ type tcpCounts struct {
 // OpenRetransmitMeter finds the connections that the processes have now. served are ends of a server here, whose clients have
 // a meter on their own machine. Each stands for all ends between its local port and its remote host. The caller must call Close.
 func OpenRetransmitMeter(pids []int, served ...Route) *RetransmitMeter {
-	m := &RetransmitMeter{diag: openTCPDiag()}
+	m := &RetransmitMeter{diag: netstat.OpenDiag()}
 	if m.diag == nil {
 		return m
 	}
@@ -132,7 +133,7 @@ func (m *RetransmitMeter) Read(r *Reading) {
 	m.closed = 0
 	for i := range m.ends {
 		e := &m.ends[i]
-		s, ok := m.diag.state(Route{e.local, e.remote})
+		s, ok := readState(m.diag, Route{e.local, e.remote})
 		if !ok {
 			m.closed++
 			continue
@@ -154,6 +155,6 @@ func (m *RetransmitMeter) Stale() bool { return m.diag != nil && (m.closed > 0 |
 
 // Close releases the socket and the file.
 func (m *RetransmitMeter) Close() {
-	m.diag.close()
+	m.diag.Close()
 	m.snmp.close()
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"felix/internal/machine/netstat"
 )
 
 const (
@@ -24,7 +26,7 @@ type ConnMeter struct {
 
 	mu       sync.Mutex
 	added    map[Route]int // the order of the connections that came before the mark; nil afterwards
-	diag     *tcpDiag      // nil except from Mark until Stop
+	diag     *netstat.Diag // nil except from Mark until Stop
 	followed []*followedConn
 	open     []*followedConn // those of them that have not closed
 	steps    int
@@ -95,7 +97,7 @@ func (m *ConnMeter) Mark(now int64) {
 	if added == nil {
 		return
 	}
-	if m.added, m.diag = nil, openTCPDiag(); m.diag == nil {
+	if m.added, m.diag = nil, netstat.OpenDiag(); m.diag == nil {
 		return
 	}
 	for _, r := range busiestFirst(added, m.diag) {
@@ -108,20 +110,20 @@ func (m *ConnMeter) Mark(now int64) {
 func (m *ConnMeter) Busiest() []Route {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	diag := openTCPDiag()
+	diag := netstat.OpenDiag()
 	if diag == nil {
 		return nil
 	}
-	defer diag.close()
+	defer diag.Close()
 	routes := busiestFirst(m.added, diag)
 	return routes[:min(len(routes), maxOpenConns)]
 }
 
 // busiestFirst returns those of the added connections that are open. Equally busy ones keep their order.
-func busiestFirst(added map[Route]int, diag *tcpDiag) []Route {
+func busiestFirst(added map[Route]int, diag *netstat.Diag) []Route {
 	bytes := make(map[Route]int64, len(added))
 	for r := range added {
-		if s, ok := diag.state(r); ok {
+		if s, ok := readState(diag, r); ok {
 			bytes[r] = s.bytesSent + s.bytesReceived
 		}
 	}
@@ -135,7 +137,7 @@ func (m *ConnMeter) begin(own Route, now int64) {
 	}
 	c := &followedConn{}
 	found := func(r Route) bool {
-		s, ok := m.diag.state(r)
+		s, ok := readState(m.diag, r)
 		if ok {
 			e := &followedEnd{TCPEnd: TCPEnd{Local: r.Local, Remote: r.Remote}, state: s, readAt: now, pointEvery: int64(m.pointEvery)}
 			e.addPoint()
@@ -182,7 +184,7 @@ func (m *ConnMeter) step(now int64, take func(*followedEnd, tcpState, int64)) {
 
 func (m *ConnMeter) read(c *followedConn, now int64, take func(*followedEnd, tcpState, int64)) {
 	for _, e := range c.ends {
-		s, ok := m.diag.state(Route{e.Local, e.Remote})
+		s, ok := readState(m.diag, Route{e.Local, e.Remote})
 		reused := s.bytesSent < e.state.bytesSent || s.bytesReceived < e.state.bytesReceived // a new connection has its ports
 		if e.Closed = e.Closed || !ok || reused; !e.Closed {
 			take(e, s, now)
@@ -207,7 +209,7 @@ func (m *ConnMeter) Stop(now int64) []TCPConn {
 			m.result = append(m.result, conn)
 		}
 	}
-	m.diag.close()
+	m.diag.Close()
 	m.added, m.diag, m.followed, m.open = nil, nil, nil, nil
 	return m.result
 }

@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"time"
+
+	"felix/internal/machine/netstat"
 )
 
 // A Passage is a connection that a proxy has accepted, and the one on which it passes the same bytes on. Both are its own ends.
@@ -21,7 +23,7 @@ type Hold struct{ Bytes, MeanNs, Looks, LooksHolding int64 }
 // Call Start while no bytes are under way, then Follow every few milliseconds, and Stop in any case. Follow makes no garbage,
 // and only calls that do not block. It is not safe for concurrent use.
 type HoldMeter struct {
-	diag         *tcpDiag // nil if nothing can be measured
+	diag         *netstat.Diag // nil if nothing can be measured
 	passages     []meteredPassage
 	began, due   int64
 	looks        int64
@@ -41,7 +43,7 @@ func OpenHoldMeter(passages []Passage) *HoldMeter {
 		m.passages = append(m.passages, meteredPassage{ends: [2]Route{{p.FrontLocal, p.FrontRemote}, {p.BackLocal, p.BackRemote}}})
 	}
 	if len(passages) > 0 {
-		m.diag = openTCPDiag()
+		m.diag = netstat.OpenDiag()
 	}
 	return m
 }
@@ -50,8 +52,8 @@ func OpenHoldMeter(passages []Passage) *HoldMeter {
 func (m *HoldMeter) read(p *meteredPassage) (ends [2]tcpState) {
 	for i := 0; i < len(ends) && m.diag != nil; i++ {
 		var open bool
-		if ends[i], open = m.diag.state(p.ends[i]); !open {
-			m.diag.close()
+		if ends[i], open = readState(m.diag, p.ends[i]); !open {
+			m.diag.Close()
 			m.diag = nil
 		}
 	}
@@ -110,7 +112,7 @@ func (m *HoldMeter) Stop(now int64) *Held {
 		}
 	}
 	measured := m.diag != nil && m.looks > 0
-	m.diag.close()
+	m.diag.Close()
 	m.diag = nil
 	var holds [2]Hold
 	for direction := range holds {

@@ -2,11 +2,6 @@
 
 package meters
 
-// tcpDiag is always nil on this system.
-type tcpDiag struct{}
+import "felix/internal/machine/netstat"
 
-func openTCPDiag() *tcpDiag { return nil }
-
-func (d *tcpDiag) state(Route) (c tcpState, ok bool) { return c, false }
-
-func (d *tcpDiag) close() {}
+func readState(*netstat.Diag, Route) (c tcpState, ok bool) { return c, false }

@@ -24,20 +24,14 @@ func ListenerCgroup(network string, addr netip.AddrPort) string {
 		query = inetQuery{Protocol: unix.IPPROTO_UDP, States: 1 << unix.BPF_TCP_CLOSE}
 	}
 	dumpInet(query, func(message []byte) {
-		if inode, id := parseListener(message); id != 0 && slices.Contains(sockets, fmt.Sprintf("socket:[%d]", inode)) {
-			ids = append(ids, id)
+		if s := parseInetSocket(message); s.Cgroup != 0 && slices.Contains(sockets, fmt.Sprintf("socket:[%d]", s.Inode)) {
+			ids = append(ids, s.Cgroup)
 		}
 	})
 	if len(slices.Compact(ids)) != 1 {
 		return ""
 	}
 	return CgroupDir(ids[0])
-}
-
-// parseListener takes a struct inet_diag_msg and its attributes. cgroupID is 0 if they lack it.
-func parseListener(message []byte) (inode uint32, cgroupID uint64) {
-	s, _ := parseInetSocket(message) // zero if it is malformed
-	return s.Inode, s.Cgroup
 }
 
 // CgroupDir looks for the directory whose inode is the id of a cgroup. It returns "" if there is none.

@@ -19,11 +19,16 @@ func TestListenerMessagesOfAnyLength(t *testing.T) {
 			message = attribute(message, uint16(random.IntN(21)), make([]byte, random.IntN(20)))
 		}
 		message = attribute(message, 21, native.AppendUint64(nil, id))
-		if gotInode, gotID := parseListener(message); gotInode != inode || gotID != id {
-			t.Fatalf("%x: inode %d and cgroup %d, want %d and %d", message, gotInode, gotID, inode, id)
+		if got := parseInetSocket(message); got.Inode != inode || got.Cgroup != id {
+			t.Fatalf("%x: inode %d and cgroup %d, want %d and %d", message, got.Inode, got.Cgroup, inode, id)
 		}
+		noise := make([]byte, 72+random.IntN(40))
+		for i := range noise {
+			noise[i] = []byte{0, 0, 1, inetInfo, inetMemory, 8, inetCgroup}[random.IntN(7)]
+		}
+		parseInetSocket(noise) // a newer kernel may answer otherwise, which must cause no panic
 		for n := range message {
-			if _, got := parseListener(message[:n]); got != 0 {
+			if got := parseInetSocket(message[:n]).Cgroup; got != 0 {
 				t.Fatalf("%x: cgroup %d in a message that was cut", message[:n], got)
 			}
 		}

@@ -4,3 +4,12 @@ package netstat
 
 // Sockets returns none, because only Linux lists them.
 func Sockets() map[uint32]Socket { return nil }
+
+// Diag is always nil on this system.
+type Diag struct{}
+
+// OpenDiag returns nil.
+func OpenDiag() *Diag { return nil }
+
+// Close does nothing.
+func (d *Diag) Close() {}

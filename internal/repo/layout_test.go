@@ -157,7 +157,8 @@ var dependencyRules = []struct {
 		"latencydemo/internal/options", "latencydemo/internal/calibrate", "latencydemo/internal/capacity"}, "flags belong to commands"},
 	{"gopkg.in/yaml.v3", []string{"internal/felix/settings", "internal/plan/grid", "internal/plan/omb", "internal/judge/gatefile",
 		"internal/plan/deployment", "internal/plan/deployment/foreign", "internal/small/yamlfile", "presets"}, "settings, grids, workloads, gates, targets and profiles are the only YAML"},
-	{"github.com/prometheus/", []string{"broker/internal/metrics", "latencydemo/internal/prompage"}, "only brokerd exports metrics, and one package reads them"},
+	{"github.com/prometheus/procfs", []string{"internal/machine/..."}, "only they know the machine"},
+	{"github.com/prometheus/c", []string{"broker/internal/metrics", "latencydemo/internal/prompage"}, "only brokerd exports metrics, and one package reads them"}, // client_* and common
 	{"github.com/golang-jwt/", []string{"broker"}, "the broker checks tokens, nobody else"},
 	{"golang.org/x/term", []string{"internal/show/display"}, "one package knows what a terminal is"},
 	{"github.com/google/pprof", []string{"internal/machine/cputime"}, "profiles are read in one place"},

@@ -2,12 +2,13 @@ package netstat
 
 import (
 	"cmp"
-	"io/fs"
 	"maps"
 	"os"
+	"path/filepath"
 	"runtime"
 	"strconv"
-	"strings"
+
+	kernel "github.com/prometheus/procfs"
 
 	"felix/internal/machine/procfs"
 	"felix/internal/small/optional"
@@ -35,7 +36,7 @@ func ReadUDP() UDP {
 	if runtime.GOOS != "linux" {
 		return UDP{Unavailable: procfs.OnlyLinux}
 	}
-	return readUDP(os.DirFS("/"))
+	return readUDP("/")
 }
 
 // Sub returns the change from the earlier snapshot, before, to u. A counter that went backwards is
@@ -64,37 +65,38 @@ func subDrops(now, before map[int]uint64) map[int]uint64 {
 	return change
 }
 
-// readUDP takes a snapshot from the /proc directory below root.
-func readUDP(root fs.FS) UDP {
-	b, err := fs.ReadFile(root, "proc/net/snmp")
-	if err != nil {
-		return UDP{Unavailable: procfs.ErrorText(err)}
+// readUDP takes a snapshot from the directory proc below root.
+func readUDP(root string) UDP {
+	var v4 kernel.ProcSnmp
+	var self kernel.Proc
+	proc, err := kernel.NewFS(filepath.Join(root, "proc"))
+	if err == nil {
+		self, err = proc.Self()
 	}
-	counters, ok := parseSNMP(b)
-	if !ok {
+	if err == nil {
+		v4, err = self.Snmp()
+	}
+	if err != nil {
+		return UDP{Unavailable: err.Error()}
+	}
+	if v4.Udp.InDatagrams == nil {
 		return UDP{Unavailable: "/proc/net/snmp has no Udp lines"}
 	}
-	b, _ = fs.ReadFile(root, "proc/net/snmp6") // missing if IPv6 is disabled
-	ipv6 := procfs.ParseCounters(b)
-	for name := range counters {
-		counters[name] += ipv6["Udp6"+name]
+	v6, _ := self.Snmp6() // without counters if IPv6 is disabled
+	sum := func(ofV4, ofV6 *float64) *uint64 {
+		if ofV4 == nil {
+			return nil
+		}
+		return new(uint64(*ofV4 + optional.OrZero(ofV6)))
 	}
 	return UDP{
-		InDatagrams:  valueOrNil(counters, "InDatagrams"),
-		OutDatagrams: valueOrNil(counters, "OutDatagrams"),
-		InErrors:     valueOrNil(counters, "InErrors"),
-		RcvbufErrors: valueOrNil(counters, "RcvbufErrors"),
-		SndbufErrors: valueOrNil(counters, "SndbufErrors"),
-		Drops:        dropsByPort(procfs.ReadSockets(root, "udp")),
+		InDatagrams:  sum(v4.Udp.InDatagrams, v6.Udp6.InDatagrams),
+		OutDatagrams: sum(v4.Udp.OutDatagrams, v6.Udp6.OutDatagrams),
+		InErrors:     sum(v4.Udp.InErrors, v6.Udp6.InErrors),
+		RcvbufErrors: sum(v4.Udp.RcvbufErrors, v6.Udp6.RcvbufErrors),
+		SndbufErrors: sum(v4.Udp.SndbufErrors, v6.Udp6.SndbufErrors),
+		Drops:        dropsByPort(procfs.ReadSockets(os.DirFS(root), "udp")),
 	}
-}
-
-func valueOrNil(counters map[string]uint64, name string) *uint64 {
-	n, ok := counters[name]
-	if !ok {
-		return nil
-	}
-	return &n
 }
 
 // dropsByPort sums the drops of the sockets on each local port. It returns nil if there is no socket.
@@ -111,33 +113,4 @@ func dropsByPort(rows []procfs.SocketRow) map[int]uint64 {
 		byPort[int(socket.Local.Port())] += drops
 	}
 	return byPort
-}
-
-// parseSNMP returns the UDP counters in /proc/net/snmp by name. They take two lines:
-//
-//	Udp: InDatagrams NoPorts InErrors ...
-//	Udp: 1520 3 0 ...
-func parseSNMP(b []byte) (counters map[string]uint64, ok bool) {
-	var udpLines [][]string
-	for line := range strings.Lines(string(b)) {
-		if rest, isUDP := strings.CutPrefix(line, "Udp:"); isUDP {
-			udpLines = append(udpLines, strings.Fields(rest))
-		}
-	}
-	if len(udpLines) < 2 {
-		return nil, false
-	}
-	names, values := udpLines[0], udpLines[1]
-	if len(values) != len(names) {
-		return nil, false
-	}
-	counters = make(map[string]uint64, len(names))
-	for i, name := range names {
-		n, err := strconv.ParseUint(values[i], 10, 64)
-		if err != nil {
-			return nil, false
-		}
-		counters[name] = n
-	}
-	return counters, true
 }

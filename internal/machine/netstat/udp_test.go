@@ -1,18 +1,19 @@
 package netstat
 
 import (
+	"errors"
 	"net"
 	"os"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
-
-	"felix/internal/testkit/proctest"
 
 	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/machine/procfs"
 	_ "felix/internal/testkit/hermetic"
+	"felix/internal/testkit/proctest"
 )
 
 const snmp = `Tcp: RtoAlgorithm
@@ -34,12 +35,23 @@ const sockets6 = `  sl  local_address                         remote_address    
 
 func n(v uint64) *uint64 { return &v }
 
+// machineWith returns the root of a machine on which this process sees the given files in /proc/net.
+func machineWith(t *testing.T, files map[string]string) string {
+	root := t.TempDir()
+	proc := filepath.Join(root, "proc")
+	err := errors.Join(os.CopyFS(proc+"/7/net", proctest.Files(files)), os.Symlink("7", proc+"/self"), os.Symlink("self/net", proc+"/net"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return root
+}
+
 func TestUDPCounters(t *testing.T) {
-	root := proctest.Files(map[string]string{
-		"proc/net/snmp":  snmp,
-		"proc/net/snmp6": "Ip6InReceives 9\nUdp6InDatagrams   \t 11\nUdp6RcvbufErrors 1\nUdp6Odd x\n",
-		"proc/net/udp":   sockets,
-		"proc/net/udp6":  sockets6,
+	root := machineWith(t, map[string]string{
+		"snmp":  snmp,
+		"snmp6": "Ip6InReceives 9\nUdp6InDatagrams   \t 11\nUdp6RcvbufErrors 1\nUdp6Odd x\n",
+		"udp":   sockets,
+		"udp6":  sockets6,
 	})
 	want := UDP{InDatagrams: n(111), OutDatagrams: n(90), InErrors: n(5), RcvbufErrors: n(5), SndbufErrors: n(2), Drops: map[int]uint64{5000: 13, 5001: 8}}
 	got := readUDP(root)
@@ -57,11 +69,11 @@ func TestUDPCounters(t *testing.T) {
 func TestUDPUnavailable(t *testing.T) {
 	for name, root := range map[string]map[string]string{
 		"no file":      nil,
-		"no Udp lines": {"proc/net/snmp": "Ip: a\nIp: 1\n"},
-		"short line":   {"proc/net/snmp": "Udp: a b\nUdp: 1\n"},
-		"not a number": {"proc/net/snmp": "Udp: InDatagrams\nUdp: x\n"},
+		"no Udp lines": {"snmp": "Ip: a\nIp: 1\n"},
+		"short line":   {"snmp": "Udp: a b\nUdp: 1\n"},
+		"not a number": {"snmp": "Udp: InDatagrams\nUdp: x\n"},
 	} {
-		u := readUDP(proctest.Files(root))
+		u := readUDP(machineWith(t, root))
 		if u.Unavailable == "" || u.InDatagrams != nil {
 			t.Errorf("%s: %+v, want nulls and a reason", name, u)
 		}
@@ -106,21 +118,15 @@ func TestUDPOfThisMachine(t *testing.T) {
 }
 
 func FuzzUDP(f *testing.F) {
-	for _, name := range []string{"/proc/net/snmp", "/proc/net/udp"} {
-		if b, err := os.ReadFile(name); err == nil {
-			f.Add(b)
-		}
+	if b, err := os.ReadFile("/proc/net/udp"); err == nil {
+		f.Add(b)
 	}
-	f.Add([]byte(snmp))
 	f.Add([]byte(sockets))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		for port := range dropsByPort(procfs.ParseSocketTable(strings.NewReader(string(b)))) {
 			if port < 0 || port > 65535 {
 				t.Errorf("port %d", port)
 			}
-		}
-		if counters, ok := parseSNMP(b); ok && counters == nil {
-			t.Error("counters without names")
 		}
 	})
 }

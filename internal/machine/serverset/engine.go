@@ -6,8 +6,9 @@ import (
 	"os"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
+
+	kernel "github.com/prometheus/procfs"
 
 	"felix/internal/machine/container"
 	"felix/internal/machine/host"
@@ -118,10 +119,10 @@ func anyContainerRuns() bool {
 
 // processes returns those of the machine that match, in the order of their ids.
 func processes(matches func(pid int) bool) (pids []int) {
-	entries, _ := os.ReadDir("/proc") // none on systems other than Linux
-	for _, entry := range entries {
-		if pid, err := strconv.Atoi(entry.Name()); err == nil && matches(pid) {
-			pids = append(pids, pid)
+	all, _ := kernel.AllProcs() // none on systems other than Linux
+	for _, p := range all {
+		if matches(p.PID) {
+			pids = append(pids, p.PID)
 		}
 	}
 	slices.Sort(pids)

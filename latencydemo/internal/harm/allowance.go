@@ -163,5 +163,5 @@ func (g *Guard) allowanceIn(p place) int64 {
 	if p.FreedByDelivery && p.err == nil { // or else the figure would grow older without a bound
 		paidFor = max(paidFor, g.deliveredSoFar())
 	}
-	return p.allowance(paidFor)
+	return p.allowance(paidFor, g.load.Batch)
 }

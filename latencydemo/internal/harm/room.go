@@ -15,6 +15,7 @@ import (
 type Load struct {
 	Messages int64 // in all
 	AtOnce   int64 // that wait in the server although the readers keep up, as a backlog does
+	Batch    int64 // that a publisher sends together
 	Conns    int
 	Fanout   int // deliveries of each message
 	// Unconfirmed is true if neither acks nor deliveries hold the publishers back, so that a written message may still be in a socket.
@@ -91,12 +92,17 @@ func (r *room) messagesIn(amount int64) int64 {
 }
 
 // allowance returns how many messages may be published in all, if Free includes the first counted of them. It hands out only half
-// of what is left, so that neither a wrong PerMessage nor the writes of others fill the room before the next look.
-func (r *room) allowance(counted int64) int64 {
+// of what is left, so that neither a wrong PerMessage nor the writes of others fill the room before the next look. A batch
+// cannot be halved, so the last one that fits is handed out whole, unless its size is a guess.
+func (r *room) allowance(counted, batch int64) int64 {
 	if r.Unknown != "" {
 		return 0
 	}
-	most := counted + (r.messagesIn(r.Free-r.reserve)+1)/2
+	left := r.messagesIn(r.Free - r.reserve)
+	most := counted + (left+1)/2
+	if batch <= left && !r.Guessed {
+		most = max(most, counted+batch)
+	}
 	if r.MostPerMessage > r.PerMessage {
 		most = min(most, counted+int64(float64(max(0, r.Free-r.reserve))/r.MostPerMessage))
 	}

@@ -24,7 +24,7 @@ import (
 func TestFewDrawnStreamsKeepTheirMessages(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
-	tryDrawnStreams(t, newestRelease, 0, 1, 2, 3)
+	tryDrawnStreams(t, newestRelease, 0, 1, 2, 3, 41) // the last batch of 41 takes over half of the room that is left
 }
 
 func TestDrawnStreamsKeepTheirMessages(t *testing.T) {

@@ -22,7 +22,7 @@ func (p *Plan) LeastLoad() harm.Load {
 	}
 	return harm.Load{
 		Messages: p.leastWarmup() + p.leastMeasured(), AtOnce: atOnce, Conns: connsOf(c) + p.CrowdConns(),
-		Fanout: c.Fanout, Unconfirmed: c.Acks == workload.AcksNone && p.Led() == nil,
+		Batch: int64(c.Batch), Fanout: c.Fanout, Unconfirmed: c.Acks == workload.AcksNone && p.Led() == nil,
 	}
 }
 

@@ -59,10 +59,6 @@ func TestABResume(t *testing.T) {
 		}, 0, "PASS after 10 rounds of a, b, c"},
 		{"a canary", syscall.SIGINT, func(b *bench) []string { return []string{"--bin", executable(b.t), "--canary", "20%"} }, 1, "FAIL"},
 		{"head's bench", syscall.SIGKILL, func(b *bench) []string { return b.twoBuilds()[:6] }, 0, "the latencydemo of head measured"},
-		{"head's older bench", syscall.SIGKILL, func(b *bench) []string {
-			b.env = append(b.env, "FAKE_OLD=1")
-			return b.twoBuilds()[:6]
-		}, 0, "the latencydemo of head measured"},
 	} {
 		t.Run(tt.why, func(t *testing.T) {
 			t.Parallel()

@@ -7,9 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"felix/internal/judge/gate"
 	"felix/internal/record/runrecord"
-	"felix/internal/testkit/racetest"
 	"felix/internal/testkit/servertest"
 )
 
@@ -76,22 +74,5 @@ func wantSlices(t *testing.T, r *runrecord.Record) {
 	}
 	if s.OwnNs-s.DrainNs < 99e6 || *r.CostNs != s.OwnNs || strings.Contains(r.Rerun, "--slices") {
 		t.Errorf("%s: %+v, costs over %d ns, rerun %q", *r.Arm, s, *r.CostNs, r.Rerun)
-	}
-}
-
-// The default gate must work with a base that has no saturating load.
-func TestABFloodsWithAnOldBase(t *testing.T) {
-	racetest.Heavy(t)
-	t.Parallel()
-	b := newBench(t, "FAKE_AB=base:no-saturate")
-	dir := filepath.Join(b.dir, "s")
-	code, stdout, stderr := b.ab("ab", append(twoBinaries(b), "--only", "fanout=1", "--session-dir", dir)...)
-	wantMatch(t, stderr, `base has no --load saturate: ci-throughput replaces ci-saturate`)
-	x, err := gate.ReadExperiment(dir)
-	if code != 0 || err != nil {
-		t.Fatalf("exit code %d, %v:\n%s%s", code, err, stdout, stderr)
-	}
-	for _, arm := range x.Arms {
-		wantMatch(t, arm.Grid.Cells[1].Key(), `batch=64 .*load=flood`)
 	}
 }

@@ -16,6 +16,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"felix/internal/build"
+	"felix/internal/cli"
 	"felix/internal/cli/caseflags"
 	"felix/internal/cli/failures"
 	"felix/internal/machine/sentinel"
@@ -43,25 +45,24 @@ func fakePair(args []string) int {
 	f := pflag.NewFlagSet("fake", pflag.ContinueOnError)
 	f.ParseErrorsAllowlist.UnknownFlags = true
 	c := workload.NewCase()
-	caseflags.Add(f, c.Flags())
-	seed := f.Uint64("seed", 0, "")
+	var sizes workload.Sizes
+	caseflags.AddAll(f, &c, &sizes)
 	out := f.String("out", "", "")
 	profiles := f.String("pprof", "", "")
 	f.String("broker-pprof", "", "")
 	dryRun := f.Bool("dry-run", false, "")
 	version := f.Bool("version", false, "")
 	delay := f.Duration("canary-delay", 0, "")
-	duration := f.Duration("duration", 0, "")
 	rate := f.Float64("canary-rate", 0, "")
 	check := f.Bool("check", false, "")
 	f.String("json", "", "")
-	f.Bool("allow-undersized", false, "")
 	addr := f.String("broker", "", "")
 	serve, serveDir := f.String("serve", "", ""), f.String("serve-dir", "", "")
 	if err := f.Parse(args); err != nil {
 		fmt.Fprintln(os.Stderr, "latencydemo:", err)
 		return 2
 	}
+	seed := optional.OrZero(sizes.Seed)
 	if *check {
 		return 0
 	}
@@ -73,10 +74,6 @@ func fakePair(args []string) int {
 	}
 	c, err := c.Resolve()
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "latencydemo:", err)
-		return 2
-	}
-	if err := beOld(f, &c); err != nil {
 		fmt.Fprintln(os.Stderr, "latencydemo:", err)
 		return 2
 	}
@@ -100,15 +97,14 @@ func fakePair(args []string) int {
 		does[strings.TrimSpace(string(text))] = true
 	}
 	switch {
-	case does["no-saturate"] && c.Load == workload.LoadSaturate:
-		fmt.Fprintln(os.Stderr, "latencydemo: --load: want flood, open or closed")
-		return 2
+	case *version && does["other-protocol"]:
+		return printVersion(build.Protocol+1, false)
 	case *version:
-		d := strings.Repeat("ab", 20)
-		fmt.Printf("latencydemo  commit %s  tree %s  bench %s  binary %s  (ldflags; go1.26, quic-go v0)\n", d, d, d, d)
-		return 0
+		return printVersion(build.Protocol, false)
 	case does["refuse"]:
-		fmt.Fprintln(os.Stderr, "latencydemo: --broker-set: unknown key\nlatencydemo: hint: another")
+		err := cli.Usagef("another", "--broker-set: unknown key")
+		failures.WriteComplaint(os.Stderr, err)
+		cli.PrintError(os.Stderr, "latencydemo", err)
 		return 2
 	case *dryRun && does["link"]:
 		_ = json.NewEncoder(os.Stdout).Encode(runrecord.Plan{Schema: runrecord.PlanSchema, Warnings: []string{"the window is too small"}})
@@ -124,14 +120,19 @@ func fakePair(args []string) int {
 		_ = json.NewEncoder(os.Stdout).Encode(plan)
 		return 0
 	case *dryRun:
-		fmt.Printf("case       %s\nlossless   yes\n", c.Key())
-		fmt.Print("broker     subscriber_queue_policy = block  (policy lossless)\nbroker     log_capacity = 1024  (default)\n" +
-			"broker     quic_bind = 127.0.0.1:0  (trial)\nclient     client_sub_queue_policy = block  (policy lossless)\n" +
-			"transport  conn_recv_window = 67108864  (default)\ntransport  keep_alive_ms = 9  (env FELIX_KEEP_ALIVE_MS)\n")
-		for k, v := range c.BrokerSet {
-			fmt.Printf("broker     %s = %s  (flag --broker-set)\n", k, v)
+		block := runrecord.Setting{Value: "block", From: "policy lossless"}
+		broker := map[string]runrecord.Setting{
+			"subscriber_queue_policy": block, "log_capacity": {Value: 1024, From: "default"}, "quic_bind": {Value: "127.0.0.1:0", From: "trial"},
 		}
-		return 0
+		for k, v := range c.BrokerSet {
+			broker[k] = runrecord.Setting{Value: v, From: "flag --broker-set"}
+		}
+		return printPlan(c, sizes, runrecord.Config{
+			Broker: broker, Client: map[string]runrecord.Setting{"client_sub_queue_policy": block},
+			Transport: map[string]runrecord.Setting{
+				"conn_recv_window": {Value: 64 << 20, From: "default"}, "keep_alive_ms": {Value: 9, From: "env FELIX_KEEP_ALIVE_MS"},
+			},
+		})
 	case *addr != "" && c.Topology != workload.TopologyExternal, c.Topology == workload.TopologyExternal && *addr == "":
 		fmt.Fprintln(os.Stderr, "latencydemo: --broker needs --topology external")
 		return 2
@@ -145,12 +146,12 @@ func fakePair(args []string) int {
 		pid, _ := strconv.Atoi(string(text))
 		_ = syscall.Kill(pid, syscall.SIGKILL)
 		select {}
-	case does["vanish"] && *seed >= 3:
+	case does["vanish"] && seed >= 3:
 		fmt.Fprintln(os.Stderr, "latencydemo: no route to host\nlatencydemo: hint: check the address")
 		return 2
 	case does["bench-dies"]:
 		return 3
-	case does["crash"], does["crash-once"] && *seed == 3, does["crash-often"] && *seed%5 == 0:
+	case does["crash"], does["crash-once"] && seed == 3, does["crash-often"] && seed%5 == 0:
 		fmt.Fprintln(os.Stderr, "panic: it broke")
 		failures.WriteFailure(os.Stderr, finding.CodeCrash.Errorf("the server has ended"))
 		return 3
@@ -178,7 +179,7 @@ func fakePair(args []string) int {
 	// Add noise of about 1 %. It differs between trials, but is the same whenever a test runs. With other noise each time,
 	// a gate whose margin is below the noise would sometimes fail by chance.
 	h := fnv.New64a()
-	fmt.Fprint(h, *seed, head, c.Key())
+	fmt.Fprint(h, seed, head, c.Key())
 	if does["jitter"] { // for A/A tests: the arms differ only by chance
 		fmt.Fprint(h, os.Getpid())
 	}
@@ -186,7 +187,7 @@ func fakePair(args []string) int {
 	r := &runrecord.Record{
 		Schema: runrecord.Schema, RunID: store.NewSessionID(), StartedAt: time.Now().UTC(), Kind: "case", Valid: true,
 		Env: runrecord.MeasuredEnv(os.Environ()), Lossless: runrecord.LosslessYes, SizeGrade: "sized",
-		Case:  runrecord.Case{Key: c.Key(), Case: c, Seed: *seed, DurationNs: optional.NonZero(int64(*duration))},
+		Case:  runrecord.Case{Key: c.Key(), Case: c, Seed: seed, DurationNs: optional.NonZero(int64(sizes.Duration))},
 		Build: runrecord.Build{Source: "none", Optimized: true, Go: "go1.26"},
 		Host:  runrecord.Host{Fingerprint: "one", Noise: &runrecord.Noise{Grade: "quiet"}},
 	}
@@ -219,8 +220,8 @@ func fakePair(args []string) int {
 	}
 	user, system := int64(2e9*worse), int64(0)
 	r.Processes = []runrecord.Process{{Name: "broker", UserNs: &user, SystemNs: &system}}
-	if *duration >= runrecord.MinGrowthTime {
-		r.Rates.WindowNs = int64(*duration)
+	if sizes.Duration >= runrecord.MinGrowthTime {
+		r.Rates.WindowNs = int64(sizes.Duration)
 		r.Growth = &runrecord.Growth{Memory: runrecord.Trend{Slope: &runrecord.Slope{}}, Latency: &runrecord.Trend{Slope: &runrecord.Slope{}}}
 		if does["leak"] {
 			r.Growth.Memory.Slope = &runrecord.Slope{PerMinute: 1e6, Least: 1e6, Most: 1e6}
@@ -236,7 +237,7 @@ func fakePair(args []string) int {
 	if does["lose"] {
 		r.Valid, r.Reasons = false, []string{"subscriber 0.0: 7 of 1048576 expected messages unaccounted"}
 	}
-	if does["wait"] && *seed == 3 || does["hang-in-churn"] && c.Churn > 0 || does["hang-in-profile"] && *profiles != "" || does["interrupt"] { // waits until it is interrupted
+	if does["wait"] && seed == 3 || does["hang-in-churn"] && c.Churn > 0 || does["hang-in-profile"] && *profiles != "" || does["interrupt"] { // waits until it is interrupted
 		got := make(chan os.Signal, 1)
 		signal.Notify(got, os.Interrupt)
 		if does["interrupt"] { // interrupts matrix itself

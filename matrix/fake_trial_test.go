@@ -4,13 +4,15 @@ package main
 
 import (
 	"bufio"
-	"errors"
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -18,10 +20,12 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"felix/internal/build"
 	"felix/internal/cli/caseflags"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/small/optional"
 )
 
 // fakeTrial acts as a latencydemo that measures nothing. The words in FAKE, as PAYLOAD:BEHAVIOUR, say what the trials with
@@ -34,35 +38,28 @@ func fakeTrial(args []string) int {
 	f := pflag.NewFlagSet("fake", pflag.ContinueOnError)
 	f.ParseErrorsAllowlist.UnknownFlags = true
 	c := workload.NewCase()
-	caseflags.Add(f, c.Flags())
-	seed := f.Uint64("seed", 0, "")
+	var sizes workload.Sizes
+	caseflags.AddAll(f, &c, &sizes)
 	out := f.String("out", "", "")
 	dryRun := f.Bool("dry-run", false, "")
 	version := f.Bool("version", false, "")
 	check := f.Bool("check", false, "")
 	f.String("json", "", "")
-	f.Bool("allow-undersized", false, "")
 	if err := f.Parse(args); err != nil {
 		fmt.Fprintln(os.Stderr, "latencydemo:", err)
 		return 2
 	}
 	c, err := c.Resolve()
-	if err == nil {
-		err = beOld(f, &c)
-	}
 	switch {
 	case err != nil:
 		fmt.Fprintln(os.Stderr, "latencydemo:", err)
 		return 2
 	case *version:
-		d := strings.Repeat("ab", 20)
-		fmt.Printf("latencydemo  commit %s DIRTY  tree %s  bench %s  binary %s  (ldflags; go1.26, pgo, quic-go v0)\n", d, d, d, d)
-		return 0
+		return printVersion(build.Protocol, true)
 	case *check:
 		return 0
 	case *dryRun:
-		fmt.Printf("case       %s\nlossless   yes\n", c.Key())
-		return 0
+		return printPlan(c, sizes, runrecord.Config{})
 	}
 	if f.Arg(0) == "calibrate" { // trusted from 150 us on, which is more than the p50 of a fake trial
 		text := `{"schema":"felix.calibration/1","ok":true,"lowest_latency_ns":150000,"highest_msgs_per_sec":1000}`
@@ -77,21 +74,30 @@ func fakeTrial(args []string) int {
 			behaviour = b
 		}
 	}
-	return behave(behaviour, c, *seed, *out)
+	return behave(behaviour, c, optional.OrZero(sizes.Seed), *out)
 }
 
-// beOld makes the fake latencydemo one of an older commit if FAKE_OLD is set. That one waits for acks only. Unless the value is
-// "loop", it does not know --awake either.
-func beOld(f *pflag.FlagSet, c *workload.Case) error {
-	age := os.Getenv("FAKE_OLD")
-	if c.Lone = c.Lone && age == ""; age == "" || age == "loop" {
-		return nil
+// printVersion answers --version, as JSON if the arguments ask for that.
+func printVersion(protocol int, dirty bool) int {
+	if !slices.Contains(os.Args, "--json") {
+		fmt.Println("latencydemo  (fake)")
+		return 0
 	}
-	c.Awake = workload.AwakeOff
-	if f.Changed("awake") {
-		return errors.New("unknown flag: --awake")
+	fmt.Printf(`{"protocol":%d,"commit":%[2]q,"tree_digest":%[2]q,"bench_digest":%[2]q,"dirty":%[3]t,"pgo":%[3]t,`+
+		`"source":"ldflags","go":"go1.26","quic_go":"v0","optimized":true}`, protocol, strings.Repeat("ab", 20), dirty)
+	return 0
+}
+
+// printPlan answers --dry-run.
+func printPlan(c workload.Case, sizes workload.Sizes, config runrecord.Config) int {
+	planned := runrecord.Case{
+		Key: c.Key(), Case: c, Total: optional.NonZero(sizes.Total), DurationNs: optional.NonZero(int64(sizes.Duration)),
+		Warmup: sizes.Warmup, WarmupNs: int64(sizes.WarmupTime), SendWindow: cmp.Or(sizes.SendWindow, 64<<20),
+		MaxDeliveries: cmp.Or(sizes.MaxDeliveries, workload.DefaultMaxDeliveries),
 	}
-	return nil
+	plan := runrecord.Plan{Schema: runrecord.PlanSchema, Case: planned, Lossless: runrecord.LosslessYes, Config: config}
+	_ = json.NewEncoder(os.Stdout).Encode(plan) // matrix reports a plan that is missing
+	return 0
 }
 
 func behave(behaviour string, c workload.Case, seed uint64, out string) int {

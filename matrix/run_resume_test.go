@@ -6,11 +6,11 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -23,27 +23,31 @@ import (
 	"felix/matrix/internal/cmd"
 )
 
-// An older latencydemo cannot wait for deliveries or keep processors awake, so its session measures a changed grid. It must run,
-// and be found again by the name of the grid.
-func TestResumeOlderBench(t *testing.T) {
+// A latencydemo with another protocol is refused with the way out, unless only its brokerd is needed.
+func TestAnotherProtocol(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
-	for _, lacks := range []string{"loop", "awake"} {
-		t.Run(lacks, func(t *testing.T) { resumeOlderBench(t, newBench(t, "FAKE_OLD="+lacks)) })
-	}
-}
-
-func resumeOlderBench(t *testing.T, b *bench) {
-	grid, dir := b.grid(1, 64, 80), filepath.Join(b.dir, "s")
-	for i, args := range [][]string{
-		{"--grid", grid, "--session-dir", dir, "--bin", executable(t)},
-		{"--resume", "--session-dir", dir, "--trials", "2"},
-		{"--resume", "--session-dir", dir, "--grid", grid, "--trials", "3"},
-		{"--resume", "--results", b.dir, "--grid", grid, "--trials", "4"},
+	b := newBench(t)
+	run := []string{"run", "--session-dir", filepath.Join(b.dir, "run")}
+	b.want(0, "1 valid", append(run, "--grid", b.grid(1, 64), "--bin", executable(t))...)
+	env, two := slices.Clip(b.env), slices.Clip(slices.Delete(b.twoBuilds(), 4, 6))
+	const refusal = `its latencydemo has protocol 2, and this release drives only 1\n`
+	for _, tt := range []struct {
+		fake string
+		args []string
+		code int
+		says string
+	}{
+		{"all", []string{"run", "--grid", "quick", "--bin", executable(t)}, 2, refusal + ".*hint: .*one release"},
+		{"all", append(run, "--resume", "--trials", "2"), 2, refusal + ".*hint: start a new session"},
+		{"base", slices.Concat([]string{"ab", "--bench", "own"}, two), 2, "base: " + refusal + ".*hint: .*--bench head"},
+		{"head", slices.Concat([]string{"ab", "--bench", "head"}, two), 2, "head: " + refusal},
+		{"base", slices.Concat([]string{"ab", "--bench", "head", "--dry-run"}, two), 0, "the latencydemo of head measures the brokerd"},
+		{"base", slices.Concat([]string{"ab", "--dry-run"}, two), 0, "the latencydemo of head measures the brokerd"},
+		{"base", slices.Concat([]string{"ab"}, two), 3, "base: " + refusal + "(?s:.*)the latencydemo of head measures the brokerd"},
 	} {
-		code, _, stderr := b.run(args...)
-		if want := fmt.Sprintf("%d of %[1]d trials recorded: %[1]d valid", 2*(i+1)); code != 0 || !strings.Contains(stderr, want) {
-			t.Fatalf("%q: exit code %d, want 0 and %q:\n%s", args, code, want, stderr)
-		}
+		b.env = append(env, "FAKE_AB="+tt.fake+":other-protocol")
+		b.want(tt.code, tt.says, tt.args...)
 	}
 }
 

@@ -22,12 +22,6 @@ var benchPackages = []string{
 	"internal/judge/effect", "internal/judge/estimate", "internal/judge/evidence", "internal/judge/suspect", "internal/judge/unvaried",
 	"internal/judge/explain/episodetext", "internal/judge/pairing", "internal/judge/proviso", "internal/judge/speed", "internal/judge/stat",
 	"internal/show/display", "internal/show/markup", "internal/show/runkind",
-
-	// Former locations, needed for older commits.
-	"internal/alarm", "internal/baton", "internal/cells", "internal/contrast", "internal/cputime", "internal/deployment",
-	"internal/display", "internal/enum", "internal/evidence", "internal/git", "internal/host", "internal/link", "internal/markup",
-	"internal/measure", "internal/optional", "internal/phrase", "internal/quantity", "internal/runrecord", "internal/secret",
-	"internal/show/runlines", "internal/speed", "internal/stat", "internal/subprocess", "internal/trial", "internal/verdict", "internal/workload",
 }
 
 // benchDigestOf returns a SHA-256, in hex, of the benchPackages under root. It covers the paths and

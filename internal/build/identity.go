@@ -59,7 +59,11 @@ type Identity struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// NameOnlyEnv spares latencydemo --version the cost of Identify, if matrix only asks which flags and systems it knows.
+// Protocol numbers what matrix and latencydemo expect of each other: flags, variables, and the lines that latencydemo prints for a
+// parent. Raise it when matrix could drive the latencydemo of the last release only by measuring something else.
+const Protocol = 1
+
+// NameOnlyEnv spares latencydemo --version the cost of Identify, if matrix only asks for its protocol and its systems.
 const NameOnlyEnv = "LATENCYDEMO_NAME_ONLY"
 
 // Identify returns the identity of the running binary. It is not cheap: it hashes the binary (about

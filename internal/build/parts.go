@@ -7,10 +7,7 @@ import (
 )
 
 // clientInputs lists what the client library is built from, in the form of benchPackages.
-var clientInputs = []string{
-	"client", "go.mod", "internal/felix",
-	"internal/fifo", "internal/settings", "internal/transport", "internal/wire", // their former locations
-}
+var clientInputs = []string{"client", "go.mod", "internal/felix"}
 
 // BenchFolders returns the folders of the measuring code, relative to the root of the source tree.
 func BenchFolders() []string { return slices.Clone(benchPackages) }

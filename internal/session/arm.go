@@ -1,7 +1,6 @@
 package session
 
 import (
-	"context"
 	"os"
 	"slices"
 	"strconv"
@@ -12,8 +11,6 @@ import (
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
-	"felix/internal/session/builds"
-	"felix/internal/small/felixenv"
 )
 
 // Arm is something to measure: a build of latencydemo with its environment and its workloads. A comparison has
@@ -45,17 +42,13 @@ type Arm struct {
 	// is nil, Grid has all its cases from the start.
 	AtRate func(rate float64) workload.PlannedCase
 
-	secretsInArgs bool // see Process.SecretsInArgs; set by Session.Run
-
-	knownFlags map[string]bool // cache for Knows: flag -> whether Binary accepts the flag
-	caseByKey  map[string]int  // cache for findCase: case key -> index in Grid.Cells; nil = must be rebuilt
+	caseByKey map[string]int // cache for findCase: case key -> index in Grid.Cells; nil = must be rebuilt
 }
 
 // Environ returns the environment of the arm's trials. It tells latencydemo that this process holds
 // the machine's lock.
 func (a *Arm) Environ(ofSession ...string) []string {
-	inherited := slices.DeleteFunc(os.Environ(), felixenv.OfKubernetes) // an older build would take them for misspelt settings
-	return slices.Concat(inherited, []string{lock.HeldEnv + "=" + lock.Held}, ofSession, a.Env)
+	return slices.Concat(os.Environ(), []string{lock.HeldEnv + "=" + lock.Held}, ofSession, a.Env)
 }
 
 // targetArgs returns the flags that name the server of a case.
@@ -93,27 +86,6 @@ func (a *Arm) FindOrAddCase(rate float64) int {
 	return len(a.Grid.Cells) - 1
 }
 
-// awakeFlag controls whether latencydemo keeps idle CPUs from halting, which saves wake-up time. A latencydemo
-// of an older commit lacks the flag.
-const awakeFlag = "--awake"
-
-// EqualiseAwake makes all sides of a comparison treat idle CPUs alike. A side that lacks --awake would
-// look slower than the others, so if there is one, EqualiseAwake turns the feature off for all. It
-// reports whether any setting changed.
-func EqualiseAwake(ctx context.Context, arms ...*Arm) (changed bool) {
-	lacksFlag := func(a *Arm) bool { return !a.knowsAwake(ctx) }
-	if !slices.ContainsFunc(arms, lacksFlag) {
-		return false
-	}
-	for _, a := range arms {
-		if a.Grid.DisableAwake() {
-			changed = true
-		}
-		a.caseByKey = nil // invalidate the cache: the keys include the awake setting
-	}
-	return changed
-}
-
 // loopsEnv returns what to add to the environment of all trials, so that either all sides have busy loops or none has. A trial
 // does without them if they could delay its own server, and knows nothing of the others.
 func loopsEnv(arms []*Arm) []string {
@@ -134,35 +106,4 @@ func awakeEnv(arms []*Arm, t Trial) []string {
 		return []string{sentinel.AllCPUsEnv + "=1"}
 	}
 	return nil
-}
-
-// withoutAwake removes "--awake off" from args if the arm's latencydemo does not know the flag.
-// Such a latencydemo lets idle CPUs halt anyway.
-func (a *Arm) withoutAwake(args []string) []string {
-	flagAt := slices.Index(args, awakeFlag)
-	if flagAt < 0 {
-		return args
-	}
-	valueAt := flagAt + 1
-	if args[valueAt] != workload.AwakeOff.String() || a.knowsAwake(context.Background()) {
-		return args
-	}
-	return slices.Delete(args, flagAt, valueAt+1)
-}
-
-func (a *Arm) knowsAwake(ctx context.Context) bool { return a.Knows(ctx, awakeFlag, "off") }
-
-// Knows reports whether the arm's latencydemo accepts flag with the given value. It runs the binary
-// once per flag and caches the answer.
-func (a *Arm) Knows(ctx context.Context, flag, value string) bool {
-	if known, cached := a.knownFlags[flag]; cached {
-		return known
-	}
-	_, _, err := builds.QueryName(ctx, a.Binary, flag, value)
-	known := err == nil
-	if a.knownFlags == nil {
-		a.knownFlags = map[string]bool{}
-	}
-	a.knownFlags[flag] = known
-	return known
 }

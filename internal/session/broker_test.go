@@ -8,7 +8,6 @@ import (
 	"felix/internal/record/runrecord"
 )
 
-// A broker gets the same settings, whether latencydemo prints its plan as JSON or, like older commits, as text.
 func TestBrokerSettings(t *testing.T) {
 	const want = "# The settings that latencydemo gives to a broker that it starts.\nconn_recv_window: 1099511627776\ngso: false\nlog_capacity: 9\nsubscriber_queue_policy: block\n"
 	var p runrecord.Plan
@@ -19,18 +18,8 @@ func TestBrokerSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	old := oldPlan(`broker     log_capacity = 9  (flag --broker-set)
-broker     subscriber_queue_policy = block  (policy lossless)
-broker     streams = [t/n/s]  (trial)
-broker     quic_bind = 127.0.0.1:0  (trial)
-broker     max_conns = 5  (default)
-transport  gso = false  (env FELIX_GSO)
-transport  conn_recv_window = 1099511627776  (profile x)
-`, &workload.PlannedCase{})
-	for from, plan := range map[string]*runrecord.Plan{"JSON": &p, "text": &old} {
-		c := brokerCaseOf(plan, &workload.PlannedCase{})
-		if got := string(c.yaml(nil)); got != want || c.window != "1099511627776" {
-			t.Errorf("%s: window %s, settings\n%s\nwant\n%s", from, c.window, got, want)
-		}
+	c := brokerCaseOf(&p, &workload.PlannedCase{})
+	if got := string(c.yaml(nil)); got != want || c.window != "1099511627776" {
+		t.Errorf("window %s, settings\n%s\nwant\n%s", c.window, got, want)
 	}
 }

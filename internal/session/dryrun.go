@@ -60,7 +60,6 @@ const maxConcurrentDryRuns = 2
 func (a *Arm) planAllCases(ctx context.Context, checked func(caseIndex int, err error) error) error {
 	cases := a.Grid.Cells
 	a.Plans = make([]runrecord.Plan, len(cases))
-	a.knowsAwake(ctx) // caches its answer, so that the goroutines below only read the cache
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(maxConcurrentDryRuns)
 	for i := range cases {
@@ -83,38 +82,29 @@ func (a *Arm) plan(ctx context.Context, c *workload.PlannedCase) (runrecord.Plan
 
 func (a *Arm) planWith(ctx context.Context, c *workload.PlannedCase, namesTarget bool) (runrecord.Plan, error) {
 	const firstTrial = 1
-	textArgs := append(a.flags(c, firstTrial), "--dry-run")
+	args := append(a.flags(c, firstTrial), "--dry-run", "--json", "-")
 	if namesTarget {
-		textArgs = append(textArgs, a.targetArgs(c)...)
+		args = append(args, a.targetArgs(c)...)
 	}
-	jsonArgs := append(slices.Clone(textArgs), "--json", "-")
-
 	var p runrecord.Plan
-	stdout, stderr, err := builds.Query(ctx, a.Binary, a.Environ(wantComplaint), jsonArgs...)
-	if err == nil && json.Unmarshal([]byte(stdout), &p) == nil && p.Schema == runrecord.PlanSchema {
+	stdout, stderr, err := builds.Query(ctx, a.Binary, a.Environ(wantComplaint), args...)
+	if err == nil {
+		err = json.Unmarshal([]byte(stdout), &p)
+	}
+	switch {
+	case err == nil:
 		return p, nil
-	}
-
-	// A latencydemo of an older commit prints its plan only as text.
-	if ignoredJSON := err == nil; ignoredJSON || refusesPlanAsJSON(stderr) {
-		stdout, stderr, err = builds.Query(ctx, a.Binary, a.Environ(), textArgs...)
-		if err == nil {
-			return oldPlan(stdout, c), nil
-		}
-	}
-	if ctx.Err() != nil {
+	case ctx.Err() != nil:
 		return p, ctx.Err()
 	}
 	return p, dryRunError(c.Name, err, stderr)
 }
 
-// dryRunError returns the complaint of a latencydemo as an error. Without one, it uses err.
+// dryRunError returns the complaint of a latencydemo as an error. After a crash, it uses the end of stderr, or else err.
 func dryRunError(caseName string, err error, stderr string) error {
 	rest, c, _ := failures.CutComplaint([]byte(stderr))
-	if c.Message == "" { // it is older, or has crashed
-		c = oldComplaint(rest, true)
-	}
-	lastLine := strings.TrimSpace(c.Message[strings.LastIndex(c.Message, "\n")+1:])
+	message := strings.TrimSpace(cmp.Or(c.Message, string(rest)))
+	lastLine := strings.TrimSpace(message[strings.LastIndex(message, "\n")+1:])
 	return cli.Usagef(cmp.Or(c.Hint, "see the cases with matrix run --dry-run"),
 		"case %q: latencydemo cannot run it: %w", caseName, RefusalError(cmp.Or(lastLine, err.Error())))
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // ClimbEnv tells a trial for how long the server's rate climbs in a warm-up, if earlier trials have learned that. As a variable,
-// this lesson stays out of the record's command, and an older latencydemo ignores it.
+// this lesson stays out of the record's command.
 const ClimbEnv = "LATENCYDEMO_WARMUP_CLIMB"
 
 // lessons returns that variable for t.

@@ -23,7 +23,7 @@ func sharedNoise(load noise.Noise, records []*runrecord.Record, ownNs int64, all
 		}
 	}
 	slices.Sort(cpus)
-	// The busy loops of an older build run on all CPUs. Deducted from the trial's CPUs alone, their time would hide any noise.
+	// The busy loops may run on all CPUs. Deducted from the trial's CPUs alone, their time would hide any noise.
 	const startupCPUs = 0.5
 	periodNs := float64(load.CapacityNs) / float64(max(1, len(load.ByCPU)))
 	if len(cpus) == 0 || float64(ownNs) > (float64(len(slices.Compact(cpus)))+startupCPUs)*periodNs {

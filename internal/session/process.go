@@ -43,10 +43,6 @@ type Process struct {
 	Noticed func(text string) // is told each failures.WriteNotice at once, if Overran is set too. Optional.
 	// Progressed is likewise told each failures.WriteProgress.
 	Progressed func(text string)
-
-	// SecretsInArgs leaves secrets in the process's arguments, for a Binary that is too old to take them from its
-	// environment.
-	SecretsInArgs bool
 }
 
 // Ending describes how a process ended.
@@ -104,9 +100,23 @@ func readPrinted(output []byte, args []string) (p Printed) {
 	firstLine, _, _ := strings.Cut(hide(c.Message), "\n")
 	p.Complaint = failures.Complaint{Message: strings.TrimSpace(firstLine), Hint: hide(c.Hint)}
 	if !told {
-		p.readOldWords()
+		p.Complaint = complaintInWords(p.Output)
 	}
 	return p
+}
+
+// complaintInWords returns the last error and the last hint that latencydemo has printed for people. It prints no more than those
+// behind a launcher that passes no variables on.
+func complaintInWords(output []byte) (c failures.Complaint) {
+	for line := range strings.Lines(string(output)) {
+		text, named := strings.CutPrefix(strings.TrimRight(line, " \r\n"), builds.BenchFile+": ")
+		if hint, isHint := strings.CutPrefix(text, "hint: "); named && isHint {
+			c.Hint = hint
+		} else if named {
+			c.Message = text
+		}
+	}
+	return c
 }
 
 // Code returns the code for a trial of system that has left no record, or has failed after it. If latencydemo itself crashes,
@@ -179,10 +189,7 @@ func (p Process) command() *exec.Cmd {
 	if p.Out != "" {
 		args = append(args, "--out", p.Out)
 	}
-	var secrets []string
-	if !p.SecretsInArgs {
-		args, secrets = secret.Pack(args)
-	}
+	args, secrets := secret.Pack(args)
 	commandLine := slices.Concat(p.Launch, []string{p.Binary}, args)
 	cmd := exec.Command(commandLine[0], commandLine[1:]...)
 	cmd.ExtraFiles = p.Files

@@ -41,22 +41,22 @@ func TestCodeOfATrialWithoutARecord(t *testing.T) {
 	}
 }
 
-// A remark that looks like an error is none, unless the latencydemo is too old to tell them apart.
+// A remark that looks like an error is none, unless a launcher has dropped the variable that tells them apart.
 func TestComplaintIsAValue(t *testing.T) {
 	const remark = "latencydemo: building the server\nlatencydemo: hint: wait\n"
 	refusal := cli.Usagef(`say "please"`, "no <way>\nat all")
 	for name, tt := range map[string]struct {
-		older bool
-		err   error
-		want  failures.Complaint
+		dropped bool
+		err     error
+		want    failures.Complaint
 	}{
-		"a refusal":       {err: refusal, want: failures.Complaint{Message: "no <way>", Hint: `say "please"`}},
-		"an old refusal":  {older: true, err: refusal, want: failures.Complaint{Message: "no <way>", Hint: `say "please"`}},
-		"without a hint":  {err: errors.New("broken"), want: failures.Complaint{Message: "broken"}},
-		"a panic":         {},
-		"an old one ends": {older: true, want: failures.Complaint{Message: "building the server", Hint: "wait"}},
+		"a refusal":           {err: refusal, want: failures.Complaint{Message: "no <way>", Hint: `say "please"`}},
+		"a launched refusal":  {dropped: true, err: refusal, want: failures.Complaint{Message: "no <way>", Hint: `say "please"`}},
+		"without a hint":      {err: errors.New("broken"), want: failures.Complaint{Message: "broken"}},
+		"a panic":             {},
+		"a launched one ends": {dropped: true, want: failures.Complaint{Message: "building the server", Hint: "wait"}},
 	} {
-		if t.Setenv(failures.ComplaintEnv, "1"); tt.older {
+		if t.Setenv(failures.ComplaintEnv, "1"); tt.dropped {
 			t.Setenv(failures.ComplaintEnv, "")
 		}
 		var all, words bytes.Buffer

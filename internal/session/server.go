@@ -18,7 +18,6 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/store"
-	"felix/internal/session/builds"
 )
 
 // With Session.KeepServer, a third-party server stays up for a block of trials of one case. A latencydemo of its own starts
@@ -298,9 +297,6 @@ func (s *Session) check(a *Arm, failed func(endedTrial) error) error {
 	named := a.Target.Running() || a.Target.Serve != ""
 	if !named || len(s.Stored.Launch) > 0 { // the server may be reachable only from the machines of the trials
 		return nil
-	}
-	if _, _, err := builds.QueryName(s.Stop.Soft, a.Binary, "--"+CheckFlag); err != nil {
-		return s.Stop.Soft.Err() // an older latencydemo, whose first trial tells what is wrong
 	}
 	t := Trial{Arm: a, Slot: Slot{Trial: 1}, Attempt: 1, Attempts: 1}
 	p := Process{Binary: a.Binary, Args: t.processArgs([]string{"--" + CheckFlag}), Env: a.Environ(), Timeout: s.timeout(t)}

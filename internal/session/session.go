@@ -15,8 +15,6 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
-	"felix/internal/session/builds"
-	"felix/internal/small/secret"
 )
 
 // Session runs trials and adds their records to its directory. Set the exported fields, except the
@@ -66,7 +64,6 @@ type Design interface {
 // with an error. It returns the errors passed to FailOn. A failed trial is not an error: the
 // failure is stored in the trial's record.
 func (s *Session) Run(d Design) error {
-	s.checkSecrets()
 	if s.Calibrate {
 		s.FailOn(s.calibrate())
 	}
@@ -162,7 +159,6 @@ func (s *Session) calibrate() error {
 		return nil // already calibrated
 	}
 	s.Say("calibrating the bench")
-	// In a comparison use the last side, head, because the latencydemo of an old base may lack the subcommand.
 	head := s.Arms[len(s.Arms)-1]
 	var stderr strings.Builder
 	p := Process{
@@ -180,20 +176,6 @@ func (s *Session) calibrate() error {
 		s.Say(fmt.Sprintf("calibration: %s", message))
 	}
 	return nil
-}
-
-// checkSecrets finds the arms whose latencydemo is too old to take the secrets of --serve from its environment, and warns
-// of them.
-func (s *Session) checkSecrets() {
-	for _, a := range s.Arms {
-		if secret.Command(a.Target.Serve) == a.Target.Serve {
-			continue
-		}
-		_, _, err := builds.QueryName(s.Stop.Soft, a.Binary, "--serve", a.Target.Serve)
-		if a.secretsInArgs = err != nil && s.Stop.Soft.Err() == nil; a.secretsInArgs {
-			s.Say("warning: " + a.Name + ": this latencydemo is older, so ps shows the secrets of --serve")
-		}
-	}
 }
 
 // SayWarnings prints the warnings from the dry runs of all arms. Each distinct warning is printed

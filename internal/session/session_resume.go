@@ -13,6 +13,7 @@ import (
 	"felix/internal/machine/host"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/session/builds"
 	"felix/internal/small/phrase"
 )
 
@@ -26,6 +27,9 @@ func (s *Session) Resume(superseded []string) error {
 	for _, a := range s.Arms {
 		if err := a.checkBinaries(); err != nil {
 			return err
+		}
+		if err := builds.CheckProtocol(s.Stop.Soft, a.Binary); err != nil {
+			return cli.Usagef("start a new session, or resume this one with the release that began it", "session %s: %w", s.Stored.Dir, err)
 		}
 	}
 	if err := s.ReadDone(superseded); err != nil {

@@ -16,42 +16,26 @@ import (
 	"felix/presets"
 )
 
-// A latencydemo that cannot take secrets from its environment must get them in its arguments, and never the mask.
-func TestOlderBenchGetsItsSecrets(t *testing.T) {
-	const serve = "./server {port} --pass s3cret"
-	for _, tt := range []struct {
-		name, script string
-		older        bool
-	}{
-		{"present", "", false},
-		{"older", `test "$1" = --secrets-in-env && exit 2`, true},
-	} {
-		dir := t.TempDir()
-		a := &Arm{
-			Binary: filepath.Join(dir, builds.BenchFile),
-			Target: deployment.Target{Serve: serve},
-			Grid:   &grid.Grid{Cells: []workload.PlannedCase{{Case: workload.Case{System: workload.SystemNATS}}}},
-		}
-		script := "#!/bin/sh\n" + tt.script + "\necho \"$*\" | tee \"${0%/*}/args\"\n"
-		if err := os.WriteFile(a.Binary, []byte(script), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		said := ""
-		s := &Session{
-			Stored: &store.Session{Dir: dir}, Arms: []*Arm{a}, Model: presets.Model(),
-			Stop: cli.Stops{Soft: t.Context(), Hard: t.Context()}, Say: func(text string) { said += text },
-		}
-		s.checkSecrets()
-		ended, err := s.runProcess(Trial{Arm: a}, place{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		args, _ := os.ReadFile(filepath.Join(dir, "args"))
-		if strings.Contains(string(args), serve) != tt.older || strings.Contains(said, "ps shows the secrets") != tt.older {
-			t.Errorf("%s: the trial got %q, and the user was told %q", tt.name, args, said)
-		}
-		if !strings.Contains(string(ended.Output), "--pass ***") {
-			t.Errorf("%s: the output is %q, want the secret masked", tt.name, ended.Output)
-		}
+// A trial gets its secrets in its environment, and its output does not show them.
+func TestSecretsStayOutOfArgumentsAndOutput(t *testing.T) {
+	dir := t.TempDir()
+	a := &Arm{
+		Binary: filepath.Join(dir, builds.BenchFile),
+		Target: deployment.Target{Serve: "./server {port} --pass s3cret"},
+		Grid:   &grid.Grid{Cells: []workload.PlannedCase{{Case: workload.Case{System: workload.SystemNATS}}}},
+	}
+	if err := os.WriteFile(a.Binary, []byte("#!/bin/sh\necho \"$*\" >\"${0%/*}/args\"\necho said s3cret\n"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	s := &Session{
+		Stored: &store.Session{Dir: dir}, Arms: []*Arm{a}, Model: presets.Model(), Stop: cli.Stops{Soft: t.Context(), Hard: t.Context()},
+	}
+	ended, err := s.runProcess(Trial{Arm: a}, place{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	args, _ := os.ReadFile(filepath.Join(dir, "args"))
+	if !strings.Contains(string(args), "--pass ***") || !strings.Contains(string(ended.Output), "said ***") {
+		t.Errorf("the trial got %q and printed %q, want the secret masked in both", args, ended.Output)
 	}
 }

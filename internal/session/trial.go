@@ -91,8 +91,7 @@ func (s *Session) runProcess(t Trial, at place) (endedTrial, error) {
 		Overran: s.followOverruns(t),
 		Noticed: s.passOn,
 
-		Progressed:    s.followProgress(t),
-		SecretsInArgs: t.Arm.secretsInArgs,
+		Progressed: s.followProgress(t),
 	}
 	var ending *Ending
 	var err error
@@ -124,7 +123,7 @@ func (t Trial) processArgs(extraFlags []string) []string {
 // the trial number seeds the payloads and publish times. These inputs therefore vary between
 // trials, but trial 1 of every workload has the same seed.
 func (a *Arm) flags(c *workload.PlannedCase, trial int) []string {
-	args := a.withoutAwake(c.Args()) // an old latencydemo does not know --awake
+	args := c.Args()
 	if c.Sizes.Seed == nil {
 		args = append(args, "--seed", strconv.Itoa(trial))
 	}

@@ -1,7 +1,6 @@
 package session
 
 import (
-	"context"
 	"slices"
 
 	"felix/internal/plan/workload"
@@ -19,10 +18,10 @@ func abreast(c *workload.PlannedCase) bool { return (c.Cost || c.Scout) && c.Cas
 
 // canRunAbreast is CanTakeTurns for such a case. More than two servers would not fit on a CPU, and two that are running already
 // may be the same. A long case accepts that, because its load is light, and it would otherwise take twice as long.
-func canRunAbreast(ctx context.Context, caseIndex int, arms []*Arm) bool {
+func canRunAbreast(caseIndex int, arms []*Arm) bool {
 	return len(arms) == 2 && !slices.ContainsFunc(arms, func(a *Arm) bool {
 		c := &a.Grid.Cells[caseIndex]
 		mayMix := a.Target.Running() && (!c.Long || a.hasFixedNames(caseIndex))
-		return !abreast(c) || mayMix || !a.Knows(ctx, abreastFlag, "--version")
+		return !abreast(c) || mayMix
 	})
 }

@@ -2,7 +2,6 @@ package session
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"os"
 	"slices"
@@ -37,12 +36,12 @@ const lingerFlag = "--linger"
 //   - 15 % over 12 pairs of trials that ran one after the other,
 //   - 11 % over 20 pairs that took turns, and
 //   - 0.7 % if, in addition, broker and clients each had their own CPU.
-func CanTakeTurns(ctx context.Context, done []Done, caseIndex int, arms ...*Arm) bool {
+func CanTakeTurns(done []Done, caseIndex int, arms ...*Arm) bool {
 	if slices.ContainsFunc(arms, func(a *Arm) bool { return spillsOver(&arms[0].Grid.Cells[caseIndex], &a.Grid.Cells[caseIndex]) }) {
 		return false
 	}
 	if abreast(&arms[0].Grid.Cells[caseIndex]) {
-		return canRunAbreast(ctx, caseIndex, arms)
+		return canRunAbreast(caseIndex, arms)
 	}
 	for i, a := range arms {
 		if !TakeTurns(&arms[0].Grid.Cells[caseIndex], &a.Grid.Cells[caseIndex]) {
@@ -57,9 +56,6 @@ func CanTakeTurns(ctx context.Context, done []Done, caseIndex int, arms ...*Arm)
 		// Turns by the clock cannot prove that a disk or a replica does not catch up in the other's turn. Slices can.
 		stores := a.Grid.Cells[caseIndex].Case.System.Traits().Stores || caseIndex < len(a.Plans) && a.Plans[caseIndex].Promise.Stores()
 		if stores && !inSlices(&a.Grid.Cells[caseIndex]) && !restsGainNothing(done, len(a.Grid.Cells)) {
-			return false
-		}
-		if !a.Knows(ctx, turnFlag, "1/2") || inSlices(&a.Grid.Cells[caseIndex]) && !a.Knows(ctx, slicesFlag, "--version") {
 			return false
 		}
 	}
@@ -112,9 +108,6 @@ func (s *Session) placesOf(trials []Trial) ([]place, error) {
 	}
 	if abreast(trials[0].gridCase()) {
 		return places, connect(places, abreastFlag, baton.Convene)
-	}
-	if slices.ContainsFunc(trials, func(t Trial) bool { return !t.Arm.Knows(s.Stop.Soft, lingerFlag, "--version") }) {
-		return places, nil
 	}
 	return places, connect(places, lingerFlag, baton.Convene)
 }

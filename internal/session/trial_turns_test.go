@@ -18,9 +18,9 @@ func TestOnlyStoresTakeNoTurns(t *testing.T) {
 		t.Fatal(err)
 	}
 	for ack, want := range map[string]bool{runrecord.AckReceived: true, runrecord.AckStored: false, runrecord.AckReplicated: false} {
-		a := &Arm{Grid: &grid.Grid{Cells: []workload.PlannedCase{{Case: c}}}, knownFlags: map[string]bool{turnFlag: true}}
+		a := &Arm{Grid: &grid.Grid{Cells: []workload.PlannedCase{{Case: c}}}}
 		a.Plans = []runrecord.Plan{{Promise: &runrecord.Promise{Ack: ack, SlowReader: runrecord.SlowCatchUp}}}
-		if got := CanTakeTurns(t.Context(), nil, 0, a, a); got != want {
+		if got := CanTakeTurns(nil, 0, a, a); got != want {
 			t.Errorf("ack %s: takes turns: %v, want %v", ack, got, want)
 		}
 	}
@@ -37,7 +37,7 @@ func TestSettingsThatActOnBothTrialsTakeNoTurns(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return &Arm{Grid: &grid.Grid{Cells: []workload.PlannedCase{planned}}, knownFlags: map[string]bool{turnFlag: true}}
+		return &Arm{Grid: &grid.Grid{Cells: []workload.PlannedCase{planned}}}
 	}
 	for _, tt := range []struct {
 		factor, level string
@@ -49,7 +49,7 @@ func TestSettingsThatActOnBothTrialsTakeNoTurns(t *testing.T) {
 		{"conn_stats", "1ms", false},
 		{"broker.conn_stats_ms", "1", false},
 	} {
-		if got := CanTakeTurns(t.Context(), nil, 0, armWith("payload", "256"), armWith(tt.factor, tt.level)); got != tt.want {
+		if got := CanTakeTurns(nil, 0, armWith("payload", "256"), armWith(tt.factor, tt.level)); got != tt.want {
 			t.Errorf("%s=%s in one arm: takes turns: %v, want %v", tt.factor, tt.level, got, tt.want)
 		}
 	}
@@ -60,7 +60,7 @@ func TestStoresTakeTurnsWhileTheirSlicesAreFair(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := &Arm{Grid: &grid.Grid{Cells: []workload.PlannedCase{{Case: c}, {}, {}}}, knownFlags: map[string]bool{turnFlag: true}}
+	a := &Arm{Grid: &grid.Grid{Cells: []workload.PlannedCase{{Case: c}, {}, {}}}}
 	a.Plans = []runrecord.Plan{{Promise: &runrecord.Promise{Ack: runrecord.AckStored}}}
 	pair := func(caseIndex int, head *runrecord.Record) []Done {
 		return []Done{
@@ -70,10 +70,10 @@ func TestStoresTakeTurnsWhileTheirSlicesAreFair(t *testing.T) {
 	}
 	fair, busy := pair(1, slicedRecord(2)), slicedRecord(2)
 	busyAtRest(busy)
-	if !CanTakeTurns(t.Context(), fair, 0, a, a) {
+	if !CanTakeTurns(fair, 0, a, a) {
 		t.Error("no turns after fair slices")
 	}
-	if CanTakeTurns(t.Context(), append(fair, pair(2, busy)...), 0, a, a) {
+	if CanTakeTurns(append(fair, pair(2, busy)...), 0, a, a) {
 		t.Error("turns, although the server works while it rests")
 	}
 
@@ -88,32 +88,28 @@ func TestStoresTakeTurnsWhileTheirSlicesAreFair(t *testing.T) {
 	if SliceObstacle(twice, 2) == "" {
 		t.Error("slices go on after two long round trips")
 	}
-	if CanTakeTurns(t.Context(), twice, 0, a, a) {
+	if CanTakeTurns(twice, 0, a, a) {
 		t.Error("turns, although no case has slices that could prove them fair")
 	}
-	if !CanTakeTurns(t.Context(), append(fair, twice...), 0, a, a) {
+	if !CanTakeTurns(append(fair, twice...), 0, a, a) {
 		t.Error("no turns, although a long round trip says nothing of work that is put off")
 	}
 }
 
 // A trial that shut down while the other still measured made that one's p99.
-func TestTurnsLingerIfAllArmsCan(t *testing.T) {
+func TestTurnsLinger(t *testing.T) {
 	c, err := workload.Case{Payload: 256, Batch: 1}.Resolve()
 	if err != nil {
 		t.Fatal(err)
 	}
-	trialOf := func(knows bool) Trial {
-		return Trial{Arm: &Arm{Grid: &grid.Grid{Cells: []workload.PlannedCase{{Case: c}}}, knownFlags: map[string]bool{lingerFlag: knows}}}
+	trial := Trial{Arm: &Arm{Grid: &grid.Grid{Cells: []workload.PlannedCase{{Case: c}}}}}
+	places, err := new(Session).placesOf([]Trial{trial, trial})
+	if err != nil {
+		t.Fatal(err)
 	}
-	for _, baseKnows := range []bool{false, true} {
-		places, err := new(Session).placesOf([]Trial{trialOf(baseKnows), trialOf(true)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, p := range places {
-			if p.leave(); slices.Contains(p.flags, lingerFlag) != baseKnows {
-				t.Errorf("base knows the flag: %v, but a trial gets %q", baseKnows, p.flags)
-			}
+	for _, p := range places {
+		if p.leave(); !slices.Contains(p.flags, lingerFlag) {
+			t.Errorf("a trial gets %q, want %s", p.flags, lingerFlag)
 		}
 	}
 }
@@ -134,8 +130,8 @@ func TestSlicesNeedTheServersCPUClock(t *testing.T) {
 		{"a parallel scout", workload.PlannedCase{Case: c, Scout: true, Parallel: true}, hasClock},
 		{"another scout", workload.PlannedCase{Case: c, Scout: true}, true},
 	} {
-		a := &Arm{Grid: &grid.Grid{Cells: []workload.PlannedCase{tt.planned}}, knownFlags: map[string]bool{turnFlag: true, slicesFlag: true}}
-		if got := CanTakeTurns(t.Context(), nil, 0, a, a); got != tt.want {
+		a := &Arm{Grid: &grid.Grid{Cells: []workload.PlannedCase{tt.planned}}}
+		if got := CanTakeTurns(nil, 0, a, a); got != tt.want {
 			t.Errorf("%s: takes turns: %v, want %v", tt.name, got, tt.want)
 		}
 	}

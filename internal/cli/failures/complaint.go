@@ -40,7 +40,7 @@ func WriteComplaint(stderr io.Writer, err error) {
 }
 
 // CutComplaint takes the lines of WriteComplaint out of the output of a latencydemo, and returns the last complaint. told is
-// false if there is no such line, as from an older latencydemo.
+// false if there is no such line, because ComplaintEnv has not reached it.
 func CutComplaint(output []byte) (rest []byte, last Complaint, told bool) {
 	for _, line := range complaintLine.FindAllSubmatch(output, -1) {
 		var c Complaint

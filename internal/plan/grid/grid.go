@@ -69,36 +69,6 @@ func (g *Grid) build() error {
 	return nil
 }
 
-// DisableAwake sets awake=off in every case, which lets idle processors halt. It reports whether any
-// case changed.
-func (g *Grid) DisableAwake() (changed bool) {
-	return g.changeCases(func(c *workload.Case) { c.Awake = workload.AwakeOff })
-}
-
-// WaitForAcksOnly gives the cases of lone messages the loop of an older latencydemo. It reports whether any case changed.
-func (g *Grid) WaitForAcksOnly() (changed bool) {
-	return g.changeCases(func(c *workload.Case) { c.Lone = false })
-}
-
-func (g *Grid) changeCases(change func(*workload.Case)) (changed bool) {
-	for i := range g.Cells {
-		c := &g.Cells[i].Case
-		before := c.Key()
-		change(c)
-		changed = changed || c.Key() != before
-	}
-	for i := range g.expanded {
-		change(&g.expanded[i].Case)
-	}
-
-	// The digest and the questions contain the keys of the cases, which may have changed.
-	g.Digest = Digest(g.Cells)
-	if g.spec != nil {
-		g.Questions, g.Sweeps = g.questions(), g.sweeps()
-	}
-	return changed
-}
-
 // Digest returns the Grid.Digest for these cases.
 func Digest(cases []workload.PlannedCase) string {
 	lines := make([]string, len(cases))

@@ -31,7 +31,7 @@ type Choice struct {
 	Flags     []Level  // for every case, in place of what the file says
 	Set, Only []string // see Select; Set overrides Flags
 	// KeepFloods lets the automatic load flood any system, unless Server.Saturate is set. The cases then have the keys by
-	// which older sessions and gate files name them.
+	// which gate files name them.
 	KeepFloods bool
 }
 

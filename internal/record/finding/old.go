@@ -70,10 +70,6 @@ var (
 		sign(CodeThrottled, `^the machine was throttled`),
 		sign(CodeNoise, `^the machine was`),
 	}
-	oldFailures = []oldSign{
-		sign(CodeLeftRunning, `(?m)^latencydemo: (the server was left running: .*)`),
-		sign(CodeCrashAtEnd, `(?m)^latencydemo: (the server failed while stopping: .*)`),
-	}
 )
 
 // OldLastLines begins the warning that held the last output of a server.
@@ -92,14 +88,4 @@ func oldCode(signs []oldSign, text string, otherwise Code) Code {
 		}
 	}
 	return otherwise
-}
-
-// OldFailure returns the finding in the output of an old latencydemo that has left no record, or the zero value.
-func OldFailure(output []byte) Finding {
-	for _, s := range oldFailures {
-		if match := s.pattern().FindSubmatch(output); match != nil {
-			return s.code.Reason("%s", match[1])
-		}
-	}
-	return Finding{}
 }

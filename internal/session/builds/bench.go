@@ -47,9 +47,9 @@ func listFiles(r git.Runner, args ...string) ([]string, error) {
 	return strings.FieldsFunc(out, func(c rune) bool { return c == 0 }), err
 }
 
-// putBenchInto replaces the measuring code in a worktree by that of s, a commit or the checkout, and fits the rest to it.
+// putBenchInto replaces the measuring code in a worktree by that of s, a commit or the checkout, and adds its modules.
 func (s Source) putBenchInto(worktree string) error {
-	return cmp.Or(s.copyBench(worktree), followMoves(worktree), s.addModules(worktree))
+	return cmp.Or(s.copyBench(worktree), s.addModules(worktree))
 }
 
 // read returns a file of s, a commit or the checkout.

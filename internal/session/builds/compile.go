@@ -77,9 +77,9 @@ func (g goBuilder) buildAll(ctx context.Context, commands []string) error {
 // buildOne builds command into the file outName in g.outDir.
 func (g goBuilder) buildOne(ctx context.Context, command, outName string, flags ...string) error {
 	// No flag here may change how a package is compiled, or the build could not reuse the work of go install.
-	args := []string{"build", "-tags", "systems"} // older commits link the drivers of other systems only with this tag
+	args := []string{"build"}
 	if !strings.Contains(os.Getenv("GOFLAGS"), "-pgo") {
-		args = append(args, "-pgo=off") // older commits have a default.pgo, and both sides must be compiled alike
+		args = append(args, "-pgo=off") // the brokerd of an older commit has a default.pgo, and both sides must be compiled alike
 	}
 	if g.ldflags != "" {
 		args = append(args, "-buildvcs=false") // Go's own stamp would name the checkout's commit, whichever is built
@@ -183,8 +183,15 @@ func (s Source) buildCommit(ctx context.Context, arm, dir string, say func(strin
 	}
 	// The flags name the commit, and the tree with its bench. The programs also hold the path of the checkout.
 	builder.cache = openCache(ctx, ldflags+" "+builder.root, worktree, builder.env)
-	return builder.buildAll(ctx, commands)
+	err = builder.buildAll(ctx, commands)
+	if err != nil && s.BenchOf != nil {
+		return cli.Usagef(FitHint, "with the benchmark harness of head, %w", err)
+	}
+	return err
 }
+
+// FitHint is the advice for a commit that does not build with the measuring code of another.
+const FitHint = "head's harness fits no Felix before the last release: further back, --bench head serves"
 
 // checkHasCommands returns an error if the commit in worktree predates one of the commands.
 func (s Source) checkHasCommands(arm, worktree string, commands []string) error {

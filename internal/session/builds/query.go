@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -33,11 +32,9 @@ func identityOf(ctx context.Context, command, binary, sha256 string, say func(st
 	if err == nil {
 		err = json.Unmarshal([]byte(stdout), &identity)
 	}
-	if err != nil { // an older commit prints its identity only as text
-		identity = oldIdentity(stdout)
-		if identity.Source == string(build.SourceNone) {
-			say(fmt.Sprintf("the %s does not name the commit that it was built from", command))
-		}
+	if err != nil {
+		identity = runrecord.Build{Source: string(build.SourceNone), Optimized: true}
+		say(fmt.Sprintf("the %s does not name the commit that it was built from", command))
 	}
 	identity.BinarySHA256 = &sha256
 	return identity
@@ -56,7 +53,7 @@ func checkBench(flag, file string) error {
 	if err != nil {
 		return cli.Usagef(buildHint, "%s %s: %w", flag, file, err)
 	}
-	stdout, _, err := QueryName(context.Background(), abs)
+	stdout, _, err := queryName(context.Background(), abs)
 	if err == nil && strings.HasPrefix(stdout, BenchFile+"  ") {
 		return nil
 	}
@@ -67,8 +64,8 @@ func checkBench(flag, file string) error {
 	return cli.Usagef(buildHint, "%s %s: not a latencydemo: its --version prints %.80q", flag, file, answer)
 }
 
-// QueryName runs a latencydemo with args and --version, for a caller that does not need its identity.
-func QueryName(ctx context.Context, binary string, args ...string) (stdout, stderr string, err error) {
+// queryName runs a latencydemo with args and --version, for a caller that does not need its identity.
+func queryName(ctx context.Context, binary string, args ...string) (stdout, stderr string, err error) {
 	return Query(ctx, binary, append(os.Environ(), build.NameOnlyEnv+"=1"), slices.Concat(args, []string{"--version"})...)
 }
 
@@ -94,46 +91,4 @@ func Query(
 	cmd.WaitDelay = subprocess.OutputGrace
 	err = cmd.Run()
 	return outText.String(), errText.String(), err
-}
-
-// A comparison may run a latencydemo built from an old commit, which cannot print its version or its dry run as
-// JSON. Its human-readable output is parsed instead.
-
-// oldVersion matches the output of latencydemo --version, for example:
-//
-//	latencydemo  commit 1a2b DIRTY  tree 3c4d  bench 5e6f  binary 7a8b  (ldflags; go1.26, pgo, quic-go v0.59.0)
-var oldVersion = regexp.MustCompile(`^latencydemo` +
-	`  commit (?P<commit>\S+)(?P<dirty> DIRTY)?` +
-	`  tree (?P<tree>\S+)` +
-	`  bench (?P<bench>\S+)` +
-	`  binary \S+` + // not captured: the caller hashes the binary itself
-	`  \((?P<source>\S+); (?P<go>\S+?)(?P<pgo>, pgo)?, quic-go (?P<quic>\S+)\)$`)
-
-// oldIdentity parses the output of --version. Unknown fields stay nil. If the text does not match
-// oldVersion, the Source of the result is build.SourceNone.
-func oldIdentity(text string) runrecord.Build {
-	b := runrecord.Build{Source: string(build.SourceNone), Optimized: true}
-	m := oldVersion.FindStringSubmatch(strings.TrimSpace(text))
-	if m == nil {
-		return b
-	}
-	group := func(name string) string { return m[oldVersion.SubexpIndex(name)] }
-	b.Commit = nilIfUnknown(group("commit"))
-	if b.Commit != nil {
-		b.Dirty = new(group("dirty") != "")
-	}
-	b.TreeDigest = nilIfUnknown(group("tree"))
-	b.BenchDigest = nilIfUnknown(group("bench"))
-	b.Source = group("source")
-	b.Go = group("go")
-	b.PGO = group("pgo") != ""
-	b.QuicGo = nilIfUnknown(group("quic"))
-	return b
-}
-
-func nilIfUnknown(s string) *string {
-	if s == "unknown" {
-		return nil
-	}
-	return &s
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"felix/internal/build"
 	"felix/internal/cli"
@@ -110,6 +111,11 @@ func (s Source) Provide(
 	}
 	if err := s.copyOrBuild(ctx, arm, absDir, say, commands); err != nil {
 		return nil, err
+	}
+	if slices.Contains(commands, BenchFile) {
+		if err := s.CheckProtocol(ctx, arm, filepath.Join(absDir, BenchFile)); err != nil {
+			return nil, err
+		}
 	}
 	builds := map[string]runrecord.Build{}
 	for _, command := range commands {

@@ -27,10 +27,10 @@ func TestSourceRepeatsANameButNoID(t *testing.T) {
 // A comparison refuses a binary whose own identity shows a build that distorts its results.
 func TestUnfitBuild(t *testing.T) {
 	for _, tt := range []struct{ identity, want string }{
-		{`{"optimized":true}`, ""},
-		{`{"optimized":true,"race":true}`, "-race"},
-		{`{"optimized":true,"coverage":true}`, "coverage"},
-		{`{"optimized":false}`, "-N"},
+		{`{"protocol":1,"optimized":true}`, ""},
+		{`{"protocol":1,"optimized":true,"race":true}`, "-race"},
+		{`{"protocol":1,"optimized":true,"coverage":true}`, "coverage"},
+		{`{"protocol":1,"optimized":false}`, "-N"},
 	} {
 		file := filepath.Join(t.TempDir(), BenchFile)
 		if err := os.WriteFile(file, []byte("#!/bin/sh\necho '"+tt.identity+"'\n"), 0o755); err != nil {

@@ -25,7 +25,7 @@ func (s Source) LearnSystems() error {
 	var told struct {
 		Systems map[string]workload.Traits `json:"systems"`
 	}
-	stdout, _, err := QueryName(context.Background(), binary, "--json", "-")
+	stdout, _, err := queryName(context.Background(), binary, "--json", "-")
 	if tells := err == nil && json.Unmarshal([]byte(stdout), &told) == nil; !tells {
 		return nil
 	}

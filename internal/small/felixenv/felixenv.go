@@ -1,5 +1,5 @@
 // Package felixenv has what both Felix and the bench must know of the variables that begin with FELIX_. It is no part of Felix's
-// settings, because the gate builds this bench with the Felix of older commits.
+// settings, because the gate builds this bench with the Felix of the last release.
 package felixenv
 
 import "regexp"

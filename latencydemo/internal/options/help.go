@@ -84,7 +84,7 @@ func PrintVersion(stdout, stderr io.Writer, asJSON bool) {
 		if !nameOnly {
 			id = build.Identify("")
 		}
-		_ = json.NewEncoder(stdout).Encode(version{id, thirdPartyTraits()}) // Run checks stdout
+		_ = json.NewEncoder(stdout).Encode(version{id, build.Protocol, thirdPartyTraits()}) // Run checks stdout
 	case nameOnly:
 		fmt.Fprintln(stdout, "latencydemo  (not identified)")
 	default:
@@ -92,10 +92,11 @@ func PrintVersion(stdout, stderr io.Writer, asJSON bool) {
 	}
 }
 
-// version is the JSON form of --version. It tells matrix which systems this program can measure.
+// version is the JSON form of --version. It tells matrix whether it can drive this program, and which systems that can measure.
 type version struct {
 	build.Identity
-	Systems map[string]workload.Traits `json:"systems"`
+	Protocol int                        `json:"protocol"`
+	Systems  map[string]workload.Traits `json:"systems"`
 }
 
 func thirdPartyTraits() map[string]workload.Traits {

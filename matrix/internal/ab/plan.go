@@ -123,12 +123,7 @@ func (p *planner) chooseGrids() {
 		}
 		p.GridName = cmp.Or(strings.Join(names, "+"), p.GridName)
 	}
-	if p.hasDefaultGrids() {
-		floods := *g
-		floods.Grids, floods.Scouts = slices.Clone(g.Grids), "" // most scouts saturate
-		floods.Grids[slices.Index(g.Grids, engine.SaturatingGrid)] = engine.FloodGrid
-		p.Floods = func(a *engine.Arm) (*grid.Grid, error) { return p.gridOf(&floods, a) }
-	}
+	p.DefaultGrids = g.DefaultGrids && len(o.grids) == 0 && slices.Contains(g.Grids, saturatingGrid)
 }
 
 // followsSuspicions reports whether a case that looks worse gets more pairs than the others.
@@ -136,10 +131,8 @@ func (p *planner) followsSuspicions() bool {
 	return p.Canary == 0 && len(p.arms) <= 2 && p.opts.Pairs == 0 && p.gate.Pairs == 0
 }
 
-// hasDefaultGrids reports whether the grids are those of the default gate, and not the user's choice.
-func (p *planner) hasDefaultGrids() bool {
-	return p.gate.DefaultGrids && len(p.opts.grids) == 0 && slices.Contains(p.gate.Grids, engine.SaturatingGrid)
-}
+// saturatingGrid is the one with which the default gate measures throughput.
+const saturatingGrid = "ci-saturate"
 
 // gridOf returns the cases of the arm: that of the flags, or else those of the gate.
 func (p *planner) gridOf(g *gatefile.Gate, a *engine.Arm) (*grid.Grid, error) {
@@ -253,7 +246,7 @@ func (p *planner) fitScoutsToRunningServers() error {
 	switch {
 	case !slices.ContainsFunc(p.Arms, func(a *engine.Arm) bool { return a.Target.Running() }):
 		return nil
-	case p.hasDefaultGrids() && p.gate.DefaultScouts:
+	case p.DefaultGrids && p.gate.DefaultScouts:
 		return p.Arms.DropScouts("which a running server gets only from a gate file that names them")
 	}
 	return p.Arms.ChangeCases(engine.LengthenScouts)
@@ -265,12 +258,6 @@ func (p *planner) keepNamedCase() error {
 	if name == "" {
 		return nil
 	}
-	if p.hasDefaultGrids() && strings.HasPrefix(name, engine.FloodGrid) { // the name comes from a comparison with an older commit
-		if err := p.UseFloods(); err != nil {
-			return err
-		}
-	}
-	p.Floods = nil // no other case may take its place
 	for i, c := range p.Arms[0].Grid.Cells {
 		if name == c.Name || name == p.Arms.CaseName(i) {
 			return p.Arms.ChangeCases(func(cases []workload.PlannedCase) []workload.PlannedCase { return cases[i : i+1] })

@@ -132,21 +132,9 @@ func (a *Arm) allSettings() []string {
 	return all
 }
 
-// hasKey reports whether the case is recorded under key. An old build waits for acks only, and an even older one also has awake=off.
-func hasKey(c workload.PlannedCase, key string) bool {
-	asPlanned := c.Key()
-	c.Case.Lone = false
-	acksOnly := c.Key()
-	c.Case.Awake = workload.AwakeOff
-	return key == asPlanned || key == acksOnly || key == c.Key()
-}
-
 // keepOnlyCase reduces the arm's grid to the case with the given key.
 func (a *Arm) keepOnlyCase(key string) error {
 	i := a.findCase(key)
-	if i < 0 {
-		i = slices.IndexFunc(a.Grid.Cells, func(c workload.PlannedCase) bool { return hasKey(c, key) })
-	}
 	if i < 0 {
 		return fmt.Errorf("%s: its grid has no case %s", a.Name, key)
 	}

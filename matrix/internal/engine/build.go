@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"reflect"
@@ -168,8 +169,13 @@ func (p *preparation) provideOneBench() error {
 		return err
 	case err == nil && ofBase != nil && ofHead != nil && *ofBase != *ofHead:
 		p.x.Log("the benchmark harness of the two binaries differs")
+	case errors.As(err, new(builds.ProtocolError)) && base.Source.BenchOf != nil: // the protocol is head's
+		return fmt.Errorf("with the benchmark harness of head, %w", err)
 	case err != nil && base.Source.BenchOf != nil && base.Binary == "" && !p.x.Interrupted() && !session.DiskFull(err):
-		p.x.Logf("with the benchmark harness of head, %v", err)
+		p.x.Log(err.Error())
+		p.x.Log(builds.FitHint)
+	case errors.As(err, new(builds.ProtocolError)) && base.Binary == "":
+		p.x.Log(err.Error())
 	default:
 		return err
 	}

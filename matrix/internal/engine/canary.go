@@ -21,19 +21,8 @@ func (x *Engine) slowHead(trial session.Done) error {
 		return nil
 	}
 	headFlags, baseFlags, err := canaryFlags(trial.Record, x.Canary)
-	x.Arms.Head().Flags[trial.Case] = headFlags
-	if err != nil {
-		return err
-	}
-	if len(baseFlags) == 0 {
-		return nil
-	}
-	base := x.Arms[0]
-	flag, value := baseFlags[0], baseFlags[1]
-	if base.Knows(x.Stops.Soft, flag, value) { // older builds lack the flag
-		base.Flags[trial.Case] = baseFlags
-	}
-	return nil
+	x.Arms[0].Flags[trial.Case], x.Arms.Head().Flags[trial.Case] = baseFlags, headFlags
+	return err
 }
 
 // isCanaryReference reports whether the slowdown is relative to this trial. The reference is base's trial in
@@ -50,7 +39,7 @@ func (x *Engine) isCanaryReference(trial session.Done) bool {
 }
 
 // canaryFlags returns the benchmark flags that make head slower than the reference trial by the given share,
-// such as 0.2 for 20 %. baseFlags is either empty, or one flag and its value.
+// such as 0.2 for 20 %.
 func canaryFlags(reference *runrecord.Record, share float64) (headFlags, baseFlags []string, err error) {
 	if reference.Case.MeasuresRate() {
 		// Cap the publish rate. A delay would have no effect, because publishers already block on full

@@ -198,5 +198,5 @@ func (x *Engine) runsInTurns(caseIndex int) bool {
 		}
 		return false
 	}
-	return session.CanTakeTurns(x.Stops.Soft, x.Session.Done, caseIndex, x.Design.Arms...)
+	return session.CanTakeTurns(x.Session.Done, caseIndex, x.Design.Arms...)
 }

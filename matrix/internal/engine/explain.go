@@ -313,7 +313,7 @@ func (x *Engine) measureWithout(caseIndex int, ingredient *crowded.Ingredient) e
 		arms = append(arms, &reduced.Arm)
 	}
 	s := x.newExplainingSession(arms, ablatedPairs, gate.AblationFile(ingredient), "without "+ingredient.Name)
-	order := design.Pairs{InTurns: func(caseIndex int) bool { return session.CanTakeTurns(x.Stops.Soft, nil, caseIndex, arms...) }}
+	order := design.Pairs{InTurns: func(caseIndex int) bool { return session.CanTakeTurns(nil, caseIndex, arms...) }}
 	return x.runExplaining(s, order, ablatedPairs, nil,
 		fmt.Sprintf("measuring %s without %s, in %d pairs", arms[0].Grid.Cells[0].Name, ingredient.Name, ablatedPairs))
 }

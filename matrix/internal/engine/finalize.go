@@ -1,17 +1,19 @@
 package engine
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"felix/internal/cli"
+	"felix/internal/judge/gate"
 	"felix/internal/plan/crowded"
-	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
-	"felix/internal/small/phrase"
+	"felix/internal/session/builds"
 	"felix/internal/small/secret"
 	"felix/matrix/internal/cmd"
 )
@@ -44,9 +46,6 @@ func (x *Engine) finalize(to depth) (Comparison, error) {
 		{to == dry, p.useGivenPrograms},
 		{to == whole, p.build}, // may fall back to gate.BenchHead, and skip commits of a sweep
 		{!allMustRun, func() error { return x.policy.Admit(p.Draft) }},
-		{mayFit, p.floodIfOld},
-		{allMustRun, p.equaliseAwake},
-		{allMustRun, p.equaliseLoops},
 		{mayFit, p.fitToPrograms},
 		{allMustRun, p.loadAllPlans},
 		{allMustRun && to == whole, p.tryServers},
@@ -68,11 +67,24 @@ type UnmeasurableError struct{ error }
 
 func (e UnmeasurableError) Unwrap() error { return e.error }
 
+// useGivenPrograms takes the latencydemo that would measure each arm from where it is.
 func (p *preparation) useGivenPrograms() error {
-	return p.Arms.Each(func(a *Arm) (err error) {
-		a.Binary, err = filepath.Abs(a.Source.File)
+	use := func(a *Arm) (err error) {
+		of := a
+		if p.Bench == gate.BenchHead {
+			of = p.Arms.Head()
+		}
+		if a.Binary, err = filepath.Abs(of.Source.File); err != nil {
+			return err
+		}
+		return of.Source.CheckProtocol(p.x.Stops.Soft, of.Name, a.Binary)
+	}
+	err := p.Arms.Each(use)
+	if !p.MayFallBack || !errors.As(err, new(builds.ProtocolError)) || use(p.Arms.Head()) != nil {
 		return err
-	})
+	}
+	p.x.Log(err.Error())
+	return cmp.Or(p.measureBrokersOnly(), p.Arms.Each(use))
 }
 
 func (p *preparation) build() (err error) {
@@ -107,52 +119,6 @@ func (p *preparation) eachArm(prepare func(*Arm) error) error {
 			p.x.Session.Arms = p.Arms.OfSession()
 		}
 	}
-	return nil
-}
-
-// floodIfOld makes the default gate measure floods if an arm's latencydemo has no saturating load.
-func (p *preparation) floodIfOld() error {
-	isOld := func(a *Arm) bool { return !a.Knows(p.x.Stops.Soft, "--load", workload.LoadSaturate.String()) }
-	saturates := func(c workload.PlannedCase) bool { return c.Case.Load == workload.LoadSaturate }
-	if p.Floods == nil || !slices.ContainsFunc(p.Arms.Head().Grid.Cells, saturates) {
-		return nil
-	}
-	old := slices.IndexFunc(p.Arms, isOld)
-	if old < 0 || p.x.Interrupted() {
-		return nil
-	}
-	if err := p.UseFloods(); err != nil {
-		return err
-	}
-	p.x.sayAndNote(fmt.Sprintf("%s has no --load saturate: %s replaces %s, and takes longer and varies more (at least %s)",
-		p.Arms[old].Name, FloodGrid, SaturatingGrid, phrase.About(p.Estimate().TimeFor(p.FewestPairs()))))
-	return p.CountTests()
-}
-
-// equaliseAwake lets idle processors halt in all arms if one arm is too old to keep them awake. That arm
-// would otherwise look slower.
-func (p *preparation) equaliseAwake() error {
-	if changed := session.EqualiseAwake(p.x.Stops.Soft, p.x.Session.Arms...); !changed {
-		return nil
-	}
-	// EqualiseAwake changed only a.Grid, which may be a copy of a.FullGrid, the grid that is saved in ab.json.
-	for _, a := range p.Arms {
-		a.FullGrid.DisableAwake()
-	}
-	p.x.sayAndNote("one arm is an older latencydemo, which cannot keep processors awake: " +
-		"both arms let them halt, and latencies vary more")
-	return nil
-}
-
-// equaliseLoops lets all arms wait for acks only if one arm is too old to wait for the deliveries.
-func (p *preparation) equaliseLoops() error {
-	if changed := session.EqualiseLoops(p.x.Stops.Soft, p.x.Session.Arms...); !changed {
-		return nil
-	}
-	for _, a := range p.Arms {
-		a.FullGrid.WaitForAcksOnly()
-	}
-	p.x.sayAndNote("one arm is an older latencydemo, which cannot wait for deliveries: both arms wait for acks only")
 	return nil
 }
 

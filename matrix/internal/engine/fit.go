@@ -126,7 +126,7 @@ func (p *preparation) tryOnBase(caseIndex int, r reduction) (obstacle, error) {
 		return obstacle{}, err
 	}
 	// Base must keep up with a fixed rate while it shares the CPUs.
-	twin := base.Grid.Cells[0].Cost && session.CanTakeTurns(p.x.Stops.Soft, nil, caseIndex, p.x.Session.Arms...)
+	twin := base.Grid.Cells[0].Cost && session.CanTakeTurns(nil, caseIndex, p.x.Session.Arms...)
 	var f finding.Finding
 	for range 2 {
 		if f, err = p.x.Session.Rehearse(&base.Arm, twin); err != nil || !f.Found() || f.Blame == finding.BlameMachine {
@@ -275,14 +275,14 @@ func allReductions(c *workload.Case) (all []reduction) {
 // fitAs reduces the case, if any, of which an earlier comparison has made the case with the given key.
 func (s Arms) fitAs(key string) error {
 	for i, planned := range s[0].Grid.Cells {
-		if r := (reduction{oneStream: true}); canSpareStreams(&planned) && hasKey(r.of(planned), key) {
+		if r := (reduction{oneStream: true}); canSpareStreams(&planned) && new(r.of(planned)).Key() == key {
 			return s.reduce(i, r)
 		}
 		if !planned.Cost {
 			continue
 		}
 		for _, r := range allReductions(&planned.Case) {
-			if hasKey(r.of(planned), key) {
+			if new(r.of(planned)).Key() == key {
 				return s.reduce(i, r)
 			}
 		}

@@ -52,7 +52,7 @@ func TestFindReduction(t *testing.T) {
 			t.Errorf("%s: %q, fits %v, %v; want %q", tt.name, r, fits, err, tt.want)
 		}
 		reduced := r.of(crowdedCase)
-		leadsThere := func(other reduction) bool { return hasKey(other.of(crowdedCase), reduced.Key()) }
+		leadsThere := func(other reduction) bool { return new(other.of(crowdedCase)).Key() == reduced.Key() }
 		if !slices.ContainsFunc(allReductions(&crowdedCase.Case), leadsThere) {
 			t.Errorf("%s: a bisection would not find the case %s", tt.name, reduced.Key())
 		}

@@ -91,7 +91,7 @@ func (d *Draft) FitPairs() error {
 	}
 	cases := d.Arms[0].Grid.Cells
 	endsInCostCases := !cases[0].Cost && cases[len(cases)-1].Cost
-	if hasDefaultGrids := d.Floods != nil; err != nil && endsInCostCases && hasDefaultGrids {
+	if err != nil && endsInCostCases && d.DefaultGrids {
 		err = cmp.Or(d.Arms.dropCostCases(tooFewPairs), d.checkPairs())
 	}
 	return err

@@ -18,11 +18,6 @@ import (
 )
 
 // A session can continue only with the same grid, as identified by its digest.
-//
-// Two differences are tolerated. If a session's binary is too old to keep processors awake, its grid was saved
-// with awake=off. So a grid that does not match is tried again after DisableAwake. And an older session has floods
-// where the automatic load saturates, and waits for acks only where it sends lone messages. loadGrid allows for both, so that
-// such a session goes on with its own loads.
 
 // prepareResumed finds the session to resume and checks that it is consistent with the flags. requested is
 // the grid given by --grid, or nil.
@@ -99,22 +94,7 @@ func findSession(o *runOptions, g *grid.Grid) (*store.Session, error) {
 		s, _, err := store.FindSession(o.Results, store.Latest)
 		return s, err
 	}
-	s, err := newestSessionOf(o.Results, g)
-	if err != nil && g.DisableAwake() {
-		g.WaitForAcksOnly()
-		return newestSessionOf(o.Results, g)
-	}
-	return s, err
-}
-
-// hasSession reports whether there is a session to resume that measures g as it is.
-func hasSession(o *runOptions, g *grid.Grid) bool {
-	if o.SessionDir == "" {
-		_, err := newestSessionOf(o.Results, g)
-		return err == nil
-	}
-	s, err := store.ReadSession(o.SessionDir)
-	return err == nil && s.Kind == store.SessionKindGrid && s.Grid.Digest == g.Digest
+	return newestSessionOf(o.Results, g)
 }
 
 // newestSessionOf returns the newest session in the directory results that measures g.
@@ -148,12 +128,8 @@ func gridToResume(s *store.Session, requested *grid.Grid) (*grid.Grid, error) {
 	return saved, nil
 }
 
-// checkSameGrid returns an error unless s measures g. It may set awake=off in g to make it match.
+// checkSameGrid returns an error unless s measures g.
 func checkSameGrid(s *store.Session, g *grid.Grid) error {
-	if g.Digest != s.Grid.Digest {
-		g.DisableAwake() // also updates g.Digest
-		g.WaitForAcksOnly()
-	}
 	if g.Digest == s.Grid.Digest {
 		return nil
 	}

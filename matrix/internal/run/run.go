@@ -79,15 +79,28 @@ type runner struct {
 	outOfTime        bool // an investigation has left out a trial for its budget
 }
 
+// checkGivenProgram lets a latencydemo that need not be built check every case.
+func (r *runner) checkGivenProgram() (err error) {
+	a := r.session.Arms[0]
+	if a.Binary, err = filepath.Abs(r.source.File); err != nil {
+		return err
+	}
+	if err := r.source.CheckProtocol(r.session.Stop.Soft, a.Name, a.Binary); err != nil {
+		return err
+	}
+	if err := r.checkCases(); err != nil {
+		return cmd.GridUsageError(err)
+	}
+	return nil
+}
+
 // dryRun prints the plan. For a resumed session it prints only what is left to run.
 func (r *runner) dryRun() (err error) {
 	unchecked := !r.resumed && r.source.File == ""
 	if r.resumed {
 		err = r.session.ReadDone(nil) // nil: exclude no records
 	} else if err = r.CheckSizes(r.session.Arms); err == nil && !unchecked {
-		if r.session.Arms[0].Binary, err = filepath.Abs(r.source.File); err == nil {
-			err = r.planCases()
-		}
+		err = r.checkGivenProgram()
 	}
 	if err != nil {
 		return err

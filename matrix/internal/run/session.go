@@ -157,8 +157,8 @@ func (r *runner) createSession() error {
 	if a.Binary, err = benchPath(r.session.Stored.Dir); err != nil {
 		return err
 	}
-	if err := r.planCases(); err != nil {
-		return err
+	if err := r.checkCases(); err != nil {
+		return cmd.GridUsageError(err)
 	}
 	if err := r.openTarget(); err != nil {
 		return err
@@ -173,20 +173,6 @@ func (r *runner) createSession() error {
 	return r.session.Begin(a.Build)
 }
 
-// planCases lets the latencydemo that will measure check every case.
-func (r *runner) planCases() error {
-	if changed := session.EqualiseAwake(r.session.Stop.Soft, r.session.Arms[0]); changed {
-		r.Log("this latencydemo is older and cannot keep processors awake: awake=off")
-	}
-	if changed := session.EqualiseLoops(r.session.Stop.Soft, r.session.Arms[0]); changed {
-		r.Log("this latencydemo is older and cannot wait for deliveries: single messages wait for acks only")
-	}
-	if err := r.checkCases(); err != nil {
-		return cmd.GridUsageError(err)
-	}
-	return nil
-}
-
 // benchPath returns the absolute path of latencydemo in the session directory dir.
 func benchPath(dir string) (string, error) {
 	return filepath.Abs(filepath.Join(dir, builds.BenchFile))
@@ -194,23 +180,8 @@ func benchPath(dir string) (string, error) {
 
 // loadGrid returns the cases that matrix run should measure. All errors are of type *cli.UsageError.
 func loadGrid(o *runOptions) (*grid.Grid, error) {
-	g, err := loadCases(o, false)
-	if !o.resume || err == nil && hasSession(o, g) {
-		return g, err
-	}
-	for _, keepFloods := range []bool{false, true} {
-		if older, err := loadCases(o, keepFloods); err == nil && (hasSession(o, older) || older.WaitForAcksOnly() && hasSession(o, older)) {
-			return older, nil
-		}
-	}
-	return g, err
-}
-
-// loadCases is loadGrid with a given grid.Choice.KeepFloods.
-func loadCases(o *runOptions, keepFloods bool) (*grid.Grid, error) {
 	usersServer, hasLaunch := o.target.Running() || o.target.Serve != "", o.launch != ""
 	cases := cmd.Cases{Grid: o.grid, Target: o.target, Saturate: usersServer && cmd.IsBuiltIn(o.grid), Set: o.allSet(), Only: o.Only}
-	cases.KeepFloods = keepFloods
 	if !o.Flags.Changed("grid") && len(o.set) == 0 {
 		cases.Grid, cases.Saturate = "", false // the very case of latencydemo
 	}

@@ -10,7 +10,6 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/plan/workload"
-	"felix/internal/record/store"
 	_ "felix/latencydemo/systems/kafka"
 	"felix/matrix/internal/cmd"
 )
@@ -82,26 +81,5 @@ blocks:
 	}
 	if r = planRun(t, append(brokers, "--keep-server", "3")...); r.session.Stored.KeepServer != 3 || r.session.Stored.KeptSystems != nil {
 		t.Errorf("--keep-server 3: keep %d of %v, want 3 of all", r.session.Stored.KeepServer, r.session.Stored.KeptSystems)
-	}
-}
-
-// An older session has a flood where the same grid now saturates.
-func TestResumedGridKeepsItsFloods(t *testing.T) {
-	for _, stored := range []workload.Load{workload.LoadFlood, workload.LoadSaturate} {
-		dir := t.TempDir()
-		args := []string{"--grid", "ci-throughput", "--set", "system=redis"}
-		began := planRun(t, append(args, "--load", stored.String())...).grid
-		s := &store.Session{SessionID: store.NewSessionID(), Kind: store.SessionKindGrid, StartedAt: time.Now()}
-		s.Grid = &store.SessionGrid{Digest: began.Digest}
-		if err := store.WriteSession(dir, s); err != nil {
-			t.Fatal(err)
-		}
-		o, err := parseRun(append(args, "--session", dir, "--resume"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if g, err := loadGrid(o); err != nil || g.Cells[0].Case.Load != stored {
-			t.Errorf("a session with load=%s is resumed with %+v, %v", stored, g, err)
-		}
 	}
 }

@@ -1,9 +1,8 @@
 package runplan
 
 import (
+	"context"
 	"net"
-
-	"felix/broker/service"
 
 	"felix/internal/machine/pause"
 )
@@ -14,8 +13,6 @@ import (
 // server of another system follows the real clock, and needs only Gaps.
 type SimulatedMachine struct {
 	ListenPacket func(network, addr string) (net.PacketConn, error)
-	// HostBroker gives a Felix broker its sockets. The bench does not name those options itself, because it must also compile with
-	// the brokers of releases that lack them.
-	HostBroker func(*service.Options)
-	Gaps       func() []pause.Gap // the periods so far in which the process did not run
+	ListenAdmin  func(ctx context.Context, network, addr string) (net.Listener, error) // for a Felix broker
+	Gaps         func() []pause.Gap                                                    // the periods so far in which the process did not run
 }

@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"felix/broker/service"
-
 	"github.com/quic-go/quic-go/testutils/simnet"
 
 	"felix/internal/machine/pause"
@@ -49,8 +47,7 @@ func NewMachine(t *testing.T) *Machine {
 // Host returns s with broker and clients on m.
 func (m *Machine) Host(s runplan.Spec) runplan.Spec {
 	s.Case.Topology = workload.TopologyInprocess
-	hostBroker := func(o *service.Options) { o.ListenPacket, o.ListenAdmin = m.listenPacket, listen }
-	s.SimulatedMachine = &runplan.SimulatedMachine{ListenPacket: m.listenPacket, HostBroker: hostBroker, Gaps: m.gapsSoFar}
+	s.SimulatedMachine = &runplan.SimulatedMachine{ListenPacket: m.listenPacket, ListenAdmin: listen, Gaps: m.gapsSoFar}
 	return s
 }
 

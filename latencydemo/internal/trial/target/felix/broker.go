@@ -59,8 +59,8 @@ func openBroker(
 		Trace:       trace,
 		TraceWrites: traceWrites,
 	}
-	if m := p.SimulatedMachine; m != nil && m.HostBroker != nil {
-		m.HostBroker(&options)
+	if m := p.SimulatedMachine; m != nil {
+		options.ListenPacket, options.ListenAdmin = m.ListenPacket, m.ListenAdmin
 	}
 	svc, err := service.New(options)
 	if err != nil {

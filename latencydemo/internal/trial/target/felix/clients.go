@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"reflect"
-	"strings"
 
 	"golang.org/x/sync/errgroup"
 
@@ -99,7 +97,7 @@ func (f felixPublishers) Counts() role.PublisherCounts {
 	for _, pool := range f.pools {
 		s := pool.Stats()
 		sum.Written += s.Written
-		sum.Frames += writtenFrames(&s)
+		sum.Frames += s.WrittenFrames
 		sum.BlockedAdmissionNs += s.BlockedAdmissionNs
 		sum.BlockedQueueNs += s.BlockedQueueNs
 		sum.BlockedWriteNs += s.BlockedWriteNs
@@ -112,15 +110,6 @@ func (f felixPublishers) Counts() role.PublisherCounts {
 		}
 	}
 	return sum
-}
-
-// writtenFrames returns PublisherStats.WrittenFrames. The bench is also built with releases that lack the field, and whose
-// client sends a frame for each batch.
-func writtenFrames(s *client.PublisherStats) uint64 {
-	if frames := reflect.ValueOf(s).Elem().FieldByName("WrittenFrames"); frames.IsValid() {
-		return frames.Uint()
-	}
-	return s.WrittenBatches
 }
 
 // felixPublisher implements driver.Publisher.
@@ -151,16 +140,12 @@ type felixAck struct{ *client.Ack }
 
 func (a felixAck) Wait(ctx context.Context) error { return publishError(a.Ack.Wait(ctx)) }
 
-// uncommitted is in the broker's answer if a publish was accepted, but took too long for ack_on_commit. The bench
-// goes by these words, because the clients of earlier releases report that answer as a refusal.
-const uncommitted = "ack timeout: accepted"
-
 // publishError converts a publish error of the Felix client to a *driver.PublishError. Other errors are returned unchanged.
 func publishError(err error) error {
 	if err == nil {
 		return nil
 	}
-	if strings.Contains(err.Error(), uncommitted) {
+	if errors.Is(err, client.ErrUncommitted) {
 		return &driver.PublishError{Cause: "ack_wait_timeout", Err: err}
 	}
 	if refused, ok := errors.AsType[*client.PublishError](err); ok {

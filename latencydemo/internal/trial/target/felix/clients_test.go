@@ -20,7 +20,6 @@ func TestLateCommitIsNoRefusal(t *testing.T) {
 		want driver.PublishError
 	}{
 		{fmt.Errorf("%w: %s", client.ErrUncommitted, late), driver.PublishError{Cause: "ack_wait_timeout"}},
-		{&client.PublishError{Message: late}, driver.PublishError{Cause: "ack_wait_timeout"}}, // from an earlier release
 		{&client.PublishError{Message: full}, driver.PublishError{Cause: full, Refused: true}},
 	} {
 		got, _ := errors.AsType[*driver.PublishError](publishError(tt.err))

@@ -14,7 +14,6 @@ import (
 	"felix/internal/felix/transport"
 	"felix/internal/felix/wire"
 	"felix/internal/machine/host"
-	"felix/internal/machine/threads"
 	"felix/internal/record/finding"
 	"felix/internal/small/optional"
 	"felix/latencydemo/internal/adminhttp"
@@ -34,10 +33,10 @@ type externalBroker struct {
 	server string       // the broker's address if a simulated network is in between, otherwise ""
 
 	// Learnt from the admin page, and nil without one.
-	remotes    map[string]bool // addresses of our connections as the broker sees them
-	pageAtMark *statsPage      // the page at the end of the warm-up; nil until then
-	pageAtEnd  *statsPage      // the page at the end of the drain; nil until then
-	lastPage   *statsPage      // the most recent page that counters fetched
+	remotes    map[string]bool   // addresses of our connections as the broker sees them
+	pageAtMark *service.Document // the page at the end of the warm-up; nil until then
+	pageAtEnd  *service.Document // the page at the end of the drain; nil until then
+	lastPage   *service.Document // the most recent page that counters fetched
 
 	connected string               // the broker's address, as AfterConnect has found it
 	process   usage.WatchedProcess // the broker's process; not looked up if the admin page names another machine
@@ -80,7 +79,7 @@ func (b *externalBroker) AfterConnect(ctx context.Context, ours []transport.Time
 
 // findNamedProcess looks for the process that the admin page names. Another one at addr may only pass the packets on. In a
 // container, the broker knows itself by another id.
-func (b *externalBroker) findNamedProcess(page *statsPage, addr string) {
+func (b *externalBroker) findNamedProcess(page *service.Document, addr string) {
 	if page.Machine != service.Machine() {
 		return
 	}
@@ -92,7 +91,7 @@ func (b *externalBroker) findNamedProcess(page *statsPage, addr string) {
 // matchConns finds our connections to addr on the admin page and sets b.remotes. It returns an error
 // unless the page lists all of them. Both ends derive a connection's identifier from its session
 // keys, so identical certificates, restarts and address translation cannot fool the check.
-func (b *externalBroker) matchConns(page *statsPage, ours []transport.Timeline, addr string) error {
+func (b *externalBroker) matchConns(page *service.Document, ours []transport.Timeline, addr string) error {
 	b.remotes = map[string]bool{}
 	listed := 0
 	var index role.EndIndex
@@ -155,7 +154,7 @@ func (b *externalBroker) Windows(ctx context.Context) ([]role.Window, error) {
 		return nil, err
 	}
 	ofOthers := func(t transport.Timeline) bool { return !b.remotes[t.Final.Remote] }
-	return role.WindowsOf(slices.DeleteFunc(connTimelines(page, &statsPage{}), ofOthers)), nil
+	return role.WindowsOf(slices.DeleteFunc(connTimelines(page, &service.Document{}), ofOthers)), nil
 }
 
 // Stop returns the broker's part of the result. The broker itself keeps running.
@@ -167,7 +166,7 @@ func (b *externalBroker) Stop(ctx context.Context) (*role.Result, error) {
 		r.Process = watched
 		return r, err
 	}
-	atMark := &statsPage{} // all zero if there was no mark
+	atMark := &service.Document{} // all zero if there was no mark
 	switch {
 	case b.pageAtMark == nil:
 	case replaced(b.pageAtMark.Process, b.lastPage.Process):
@@ -188,7 +187,7 @@ func replaced(before, after service.Process) bool {
 }
 
 // connTimelines pairs each connection on the final admin page with its state at the mark.
-func connTimelines(final, atMark *statsPage) []transport.Timeline {
+func connTimelines(final, atMark *service.Document) []transport.Timeline {
 	var timelines []transport.Timeline
 	for _, c := range final.Conns {
 		timeline := transport.Timeline{Final: c, Socket: final.Socket, SocketMarked: &atMark.Socket}
@@ -296,20 +295,14 @@ func statsURL(admin *url.URL) *url.URL {
 	return adminhttp.Root(admin, "stats", "metrics").JoinPath("stats")
 }
 
-// statsPage is the admin page. It has its own field for the threads, so that the bench builds with the broker of an older commit.
-type statsPage struct {
-	service.Document
-	Threads *threads.Use `json:"threads"`
-}
-
 // fetch downloads and decodes the admin page. It returns nil, nil if no admin page is configured.
-func (b *externalBroker) fetch(ctx context.Context) (*statsPage, error) {
+func (b *externalBroker) fetch(ctx context.Context) (*service.Document, error) {
 	if b.admin == nil {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, role.CloseTimeout)
 	defer cancel()
-	return adminhttp.JSON[statsPage](ctx, statsURL(b.admin), adminhttp.New(b.trust).OrSystemRoots())
+	return adminhttp.JSON[service.Document](ctx, statsURL(b.admin), adminhttp.New(b.trust).OrSystemRoots())
 }
 
 func (b *externalBroker) adminError(err error) error {

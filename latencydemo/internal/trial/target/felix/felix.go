@@ -108,9 +108,8 @@ func (t Target) Serve(
 	if err != nil {
 		return nil, nil, err
 	}
-	// The broker of an older commit, which matrix may build into this bench, lacks the method and ships with all threads.
-	if s, adapts := any(broker.svc).(interface{ AdaptThreads() (stop func()) }); adapts && workload.ServerChoosesThreads(&t.Case) {
-		s.AdaptThreads() // until the process ends
+	if workload.ServerChoosesThreads(&t.Case) {
+		broker.svc.AdaptThreads() // until the process ends
 	}
 	return broker, &role.ReadyLine{Addr: broker.addr, ServerPID: os.Getpid()}, nil
 }
@@ -196,7 +195,7 @@ func (t Target) findExternalBroker(ctx context.Context, runner sut.Runner) (role
 
 // adoptExternalSettings records the settings on a broker's admin page, and derives from them whether
 // the broker may drop messages. It warns if the user might not expect such drops.
-func (t Target) adoptExternalSettings(page *statsPage, runner sut.Runner) {
+func (t Target) adoptExternalSettings(page *service.Document, runner sut.Runner) {
 	if page.Config != nil {
 		t.Description.Config.Broker = SettingRecords(page.Config["broker"])
 		t.describeMemory()

@@ -10,13 +10,9 @@ import (
 	"felix/latencydemo/driver"
 )
 
-// Connections implements sut.Callable. The transport of an earlier release does not list them, so only its timers find a dead one.
+// Connections implements sut.Callable.
 func (Target) Connections(monitor *transport.Monitor) (all []*driver.Watched) {
-	listing, ok := any(monitor).(interface{ Open() []*transport.Conn })
-	if !ok {
-		return nil
-	}
-	for _, conn := range listing.Open() {
+	for _, conn := range monitor.Open() {
 		all = append(all, &driver.Watched{
 			State: func() (uint64, bool) { return conn.ConnectionStats().PacketsReceived, conn.Context().Err() == nil },
 			Ping:  func() { call(conn) },

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"felix/broker/service"
 	"felix/internal/small/optional"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/trial/role"
@@ -40,30 +41,17 @@ func (s *statsSource) Ask(ctx context.Context) (driver.SelfReport, error) {
 	if err != nil {
 		return driver.SelfReport{}, err
 	}
-	// It is no service.Document, so that the bench builds with the broker of an older commit.
-	var page struct {
-		At      time.Time
-		Machine string
-		Threads struct{ Limit int }
-		Process struct {
-			Pid        int
-			GOMAXPROCS int
-			UserNs     *time.Duration `json:"user_ns"`
-			SystemNs   *time.Duration `json:"system_ns"`
-			GCPauseNs  *time.Duration `json:"gc_pause_ns"`
-			RSSBytes   int64          `json:"rss_bytes"`
-		}
-	}
+	var page service.Document
 	if err := json.Unmarshal(content, &page); err != nil {
 		return driver.SelfReport{}, fmt.Errorf("%w: it is not the page of a broker", driver.ErrUnknown)
 	}
 	p := &page.Process
 	r := driver.SelfReport{
-		Process: page.Machine + "/" + strconv.Itoa(p.Pid), At: page.At, CPUs: max(page.Threads.Limit, p.GOMAXPROCS),
-		Resident: p.RSSBytes, Collector: p.GCPauseNs, Bytes: len(content),
+		Process: page.Machine + "/" + strconv.Itoa(p.Pid), At: page.At, CPUs: max(optional.OrZero(page.Threads).Limit, p.GOMAXPROCS),
+		Resident: optional.OrZero(p.RSSBytes), Collector: new(time.Duration(p.GCPauseNs)), Bytes: len(content),
 	}
 	if p.UserNs != nil {
-		r.CPU = new(*p.UserNs + optional.OrZero(p.SystemNs))
+		r.CPU = new(time.Duration(*p.UserNs + optional.OrZero(p.SystemNs)))
 	}
 	return r, nil
 }

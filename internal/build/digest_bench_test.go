@@ -35,7 +35,7 @@ func TestBenchDigest(t *testing.T) {
 		{"a new measuring file", "latencydemo/internal/trial/t.go", "t", false},
 		{"content moved between files", "latencydemo/internal/measure/b.go", "", false},
 		{"a file in a folder below", "latencydemo/internal/trial/roles/r.go", "r", false},
-		{"the emulated network", "internal/link/link.go", "l", false},
+		{"the emulated network", "latencydemo/internal/link/link.go", "l", false},
 		{"the system under test", "internal/transport/x.go", "X", true},
 		{"a test", "latencydemo/internal/measure/a_test.go", "TEST", true},
 		{"test data", "latencydemo/internal/measure/testdata/fuzz/x.go", "x", true},

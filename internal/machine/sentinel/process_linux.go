@@ -115,10 +115,6 @@ func (b board) shared() *shared { return (*shared)(unsafe.Pointer(&b[0])) }
 
 // Main is the main function of the process. It returns when stdin closes, and the process must then exit.
 func Main(arg string, stdin io.Reader, stdout io.Writer) error {
-	if arg == "--version" { // a session asks whether the program has a sentinel
-		_, err := fmt.Fprintln(stdout, Role, Version)
-		return err
-	}
 	var plan Plan
 	if err := json.Unmarshal([]byte(arg), &plan); err != nil {
 		return err

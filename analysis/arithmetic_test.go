@@ -93,14 +93,6 @@ var arithmeticRules = []struct {
 		func(m []string) bool { return readRounded(m[1]).meets(span(m[2], m[3])) },
 		"5.0 % higher [6.0, 7.0]",
 	}, {
-		figures(`# % (?:above|\w+ \(at least) # %`),
-		func(m []string) bool { return readRounded(m[1]).high >= readRounded(m[2]).low },
-		"20.0 % higher (at least 25.0 %)",
-	}, {
-		figures(`# % below # %`),
-		func(m []string) bool { return readRounded(m[1]).low <= readRounded(m[2]).high },
-		"+9.0 % below +8.0 %",
-	}, {
 		figures(`\[#, #\] \S+ (unclear|within|better|worse)`),
 		func(m []string) bool {
 			if m[3] == "unclear" || m[3] == "within" {

@@ -188,7 +188,7 @@ func TestFailureBeginsWithTheAnswer(t *testing.T) {
 		t.Fatal(err)
 	}
 	for command, want := range map[string]string{
-		"gate":                  `^FAIL.*slower: p50.*\nload .*\ncause .*\nnext .*shown to be.*\nwhere .*\nto accept [^\]]*\]\n$`,
+		"gate":                  `^FAIL.*slower: p50.*\nload .*\ncause .*\nnext .*interval.*\nwhere .*\nto accept [^\]]*\]\n$`,
 		"gate --format md":      `^### FAIL.*\*cause\*.*### Why.*</details>\s*- \*\*to accept[^\n]*\n$`,
 		"gate --format comment": `^### FAIL.*\*cause\*.*to accept[^\n]*\n$`,
 		"gate --format github":  `^::error [^\n]*%0Acause: `,

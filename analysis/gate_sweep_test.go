@@ -61,7 +61,7 @@ func TestGateOfSweep(t *testing.T) {
 		code int
 		want string
 	}{
-		{"gate", 1, "FAIL: a regression after 10 rounds of 5 commits (exit code 1)\n  - p99 is 21.7 % higher [21.5, 21.7], n=10: a slope"},
+		{"gate", 1, "FAIL: a regression after 10 rounds of 5 commits (exit code 1)\n  - p99 is 21.7 % higher [21.3, 21.7], n=10: a slope"},
 		{"gate --format md", 1, "| c3 a long subject"},
 		{"gate --format comment", 1, "a slope"},
 		{"gate --format json", 1, `"shape": "slope"`},

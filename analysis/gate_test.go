@@ -85,7 +85,7 @@ func TestGateExitCodes(t *testing.T) {
 		{"loses messages", 0, headOnly(func(r *runrecord.Record) { r.Valid, r.Reasons = false, []string{"shortfall: 3"} }), nil, 1, "9 trials of head, 0 of base"},
 		{"no records", 0, func(*runrecord.Record) bool { return false }, nil, 2, "no records"},
 		{"one arm", 0, func(r *runrecord.Record) bool { return *r.Arm == "base" }, nil, 2, "only in base"},
-		{"too few pairs", 0, func(r *runrecord.Record) bool { return *r.Pair < 5 }, nil, 3, "n=4: too few pairs to show a bound"},
+		{"too few pairs", 0, func(r *runrecord.Record) bool { return *r.Pair < 5 }, nil, 3, "n=4: a pass needs 6 pairs"},
 		{"no common metric", 0, headOnly(func(r *runrecord.Record) { r.Latency.EndToEnd = nil }), nil, 2, "p50: only base measured it"},
 		{"a renamed cell", 0, headOnly(func(r *runrecord.Record) { r.Case.Key += " new=1" }), nil, 2, "different cases"},
 		{"two hosts", 0, headOnly(func(r *runrecord.Record) { r.Host.Fingerprint = "i" }), nil, 2, "different hosts"},

@@ -239,33 +239,3 @@ func checkSessions(t *testing.T, base, head string, trials int) contrast.Directi
 	}
 	return rows[0].Finding
 }
-
-// The page of a gate once had "below -13.0 %" above a chart with [0.706, 0.747].
-func TestChartEndsAtTheBoundOfTheGate(t *testing.T) {
-	const dir = "../results/reference/links"
-	var judged struct {
-		Metrics []struct {
-			Metric runrecord.Metric
-			Ratio  float64
-			Above  float64 `json:"shown_above"`
-			Below  float64 `json:"shown_below"`
-		}
-	}
-	var stdout, stderr strings.Builder
-	run([]string{"gate", dir, "--format", "json"}, &stdout, &stderr)
-	if err := json.Unmarshal([]byte(stdout.String()), &judged); err != nil {
-		t.Fatal(err, &stderr)
-	}
-	out := t.TempDir()
-	_, pictures := drawn(t, out, "charts", dir, "--out", out, "--run", "none")
-	chart, checked := textOf(pictures["comparison.svg"]), 0
-	for _, m := range judged.Metrics {
-		if m.Metric.HigherIsBetter() && m.Below > 0 && strings.Contains(chart, phrase.Ratio(m.Ratio)+" [") {
-			checked++
-			wantInFlat(t, "the chart", chart, ", "+phrase.Ratio(m.Below)+"]")
-		}
-	}
-	if checked == 0 {
-		t.Error("no rate in the chart has a bound")
-	}
-}

@@ -30,7 +30,7 @@ func TestReportOfTheMap(t *testing.T) {
 	_, page, _ = strings.Cut(page, "<main>")
 	page, _, _ = strings.Cut(page, `<section id="how">`) // the command there has --base-set
 	text := tags.ReplaceAllString(page, "\n")
-	for _, want := range []string{"Against nats, felix is ", "delivered is 165 % higher (at least ", "delivered is 53.0 % lower"} {
+	for _, want := range []string{"Against nats, felix is ", "delivered is 165 % higher [", "delivered is 53.0 % lower"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the page lacks %q", want)
 		}

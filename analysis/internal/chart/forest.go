@@ -1,6 +1,7 @@
 package chart
 
 import (
+	"cmp"
 	"fmt"
 	"image/color"
 	"math"
@@ -27,6 +28,7 @@ type Forest struct {
 	About             // Source describes head; Caption names the kind of comparison
 	BaseSource string // session, commit and host of base
 	Base, Head string // display names of the two versions
+	Interval   string // what the legend calls the intervals, unless they are 95 % intervals
 	Rows       []ForestRow
 
 	HasTimes bool // some row compares the times of messages
@@ -127,7 +129,7 @@ func (f *Forest) legend() []legendItem {
 		items = append(items, betterStyle.legend(f.Head+" is better"))
 	}
 	if slices.ContainsFunc(f.rowsWithRatio(), isSolid) {
-		items = append(items, legendItem{text: "95 % interval", style: solidInterval})
+		items = append(items, legendItem{text: cmp.Or(f.Interval, "95 % interval"), style: solidInterval})
 	}
 	if slices.ContainsFunc(f.rowsWithRatio(), isDashed) {
 		items = append(items, legendItem{text: "*: too few trials for 95 %", style: dashedInterval})

@@ -141,7 +141,7 @@ func (m *Matched) compareAlong(way route) []Row {
 		if slices.ContainsFunc(links, func(l beside.Link) bool { return l.Base.Figure(r.Metric).Obscured || l.Head.Figure(r.Metric).Obscured }) {
 			why = cmp.Or(why, r.Label+": "+bycase.MarkObscured.Words())
 		}
-		r.setFinding(why, nil)
+		r.setFinding(why)
 	}
 	return rows
 }

@@ -145,7 +145,7 @@ func (m *Matched) compareUnpaired(effects *bycase.SpeedEffects) []Row {
 		r.estimateUnpaired(effect.Share(r.Faster))
 		r.equaliseSpeed(effect)
 		r.countSlow(judged)
-		r.setFinding(cmp.Or(whyNotJudged, m.whyConfounded(r)), nil)
+		r.setFinding(cmp.Or(whyNotJudged, m.whyConfounded(r)))
 	}
 	return rows
 }

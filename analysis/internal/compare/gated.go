@@ -1,11 +1,13 @@
 package compare
 
 import (
+	"math"
 	"slices"
 	"strings"
 
 	"felix/internal/judge/gate"
 	"felix/internal/judge/pairing"
+	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/casekey"
 	"felix/internal/record/runrecord"
@@ -22,43 +24,75 @@ type Gate struct {
 	Result     gate.Result
 }
 
-// gateTests returns a gate's test of the case and the metric of a row, or nil if it has made none.
-type gateTests func(*Row) *verdict.MetricResult
+// gateTests holds what a gate has found between two arms.
+type gateTests struct {
+	figures    []verdict.MetricResult
+	modes      []verdict.SlowModeResult
+	armFactors []string
+	reversed   bool // the gate's base is the head of the comparison
+}
 
 // between returns nil if the gate, which may be nil too, has judged no metric of these arms.
-func (g *Gate) between(base, head string) gateTests {
+func (g *Gate) between(base, head string) *gateTests {
 	if g == nil {
 		return nil
 	}
-	var results []verdict.MetricResult
+	var v verdict.Verdict
 	switch r := g.Result.(type) {
 	case gate.TwoArms:
 		if base == pairing.Base && head == pairing.Head {
-			results = r.Metrics
+			v = *r.Verdict
 		}
 	case gate.ManyArms:
 		for _, pair := range r.Comparisons {
 			if pair.A == base && pair.B == head {
+				v = pair.Verdict
 				for _, m := range pair.Metrics {
-					results = append(results, m.Result)
+					v.Metrics = append(v.Metrics, m.Result)
 				}
 			}
 		}
 	}
-	if outcome, _ := g.Result.Why(); len(results) == 0 || outcome == verdict.CannotJudge {
+	if outcome, _ := g.Result.Why(); len(v.Metrics) == 0 || outcome == verdict.CannotJudge {
 		return nil
 	}
-	return func(r *Row) *verdict.MetricResult {
-		name := casekey.ParseKey(r.Key).Without(g.Experiment.ArmFactors...).String() // as pairing.CaseName
-		if i := slices.IndexFunc(results, func(m verdict.MetricResult) bool { return m.Metric == r.Metric && m.Case == name }); i >= 0 {
-			return &results[i]
+	return &gateTests{figures: v.Figures(), modes: v.Modes, armFactors: g.Experiment.ArmFactors}
+}
+
+// figure returns the gate's result for a metric of a case, or nil if it has none.
+func (g *gateTests) figure(key string, metric runrecord.Metric) *verdict.MetricResult {
+	name := casekey.ParseKey(key).Without(g.armFactors...).String() // as pairing.CaseName
+	if i := slices.IndexFunc(g.figures, func(m verdict.MetricResult) bool { return m.Metric == metric && m.Case == name }); i >= 0 {
+		return &g.figures[i]
+	}
+	return nil
+}
+
+// takeFromGate gives the row the estimate, the interval and the counts of slow trials that the gate has for the same pairs.
+func (r *Row) takeFromGate(g *gateTests) {
+	if r.ofGate = g.figure(r.Key, r.Metric); r.ofGate == nil {
+		return
+	}
+	r.Comparison = r.ofGate.Comparison()
+	base, head := &r.Base, &r.Head
+	if g.reversed {
+		r.Comparison, base, head = r.Swapped(), head, base
+	}
+	for i := range g.modes {
+		if mode := &g.modes[i]; mode.Case == r.ofGate.Case && mode.Metric == r.Metric {
+			base.Slow, base.SlowOf, head.Slow, head.SlowOf = mode.Base, mode.N, mode.Head, mode.N
+			if r.SlowP = math.NaN(); mode.Judged {
+				r.SlowP = stat.FisherExact(r.Head.Slow, mode.N, r.Base.Slow, mode.N)
+			}
 		}
-		return nil
 	}
 }
 
 // exceedsMargin reports whether a gate has shown that the change, for better or worse, is larger than its margin.
-func (r *Row) exceedsMargin() bool { return r.ofGate != nil && r.ofGate.Change().Significant }
+func (r *Row) exceedsMargin() bool { return r.ofGate != nil && r.ofGate.ExceedsMargin() }
+
+// hasMargin reports whether a gate has tested the figure against a margin.
+func (r *Row) hasMargin() bool { return r.ofGate != nil && r.ofGate.FailMargin > 0 }
 
 // withGateFindings adds a row for each further metric that exceeds a gate's margin, such as the server's CPU time. Without it,
 // a comparison could show no difference between arms that the gate has failed.
@@ -67,44 +101,30 @@ func (m *Matched) withGateFindings(rows []Row) []Row {
 		return rows
 	}
 	for _, metric := range runrecord.Metrics() {
-		tested := m.gate(&Row{Key: m.Base.Key, Metric: metric})
+		tested := m.gate.figure(m.Base.Key, metric)
 		shown := slices.ContainsFunc(rows, func(r Row) bool { return r.Metric == metric })
-		if tested != nil && tested.Change().Significant && !shown {
+		if tested != nil && tested.ExceedsMargin() && !shown {
 			rows = append(rows, m.newRow(metric))
 		}
 	}
 	return rows
 }
 
-// decideBesideGate is decide for arms that a gate has tested. A gate asks about each figure and averages none, so the rows get
-// equal parts of the risk. A change that exceeds the margin has passed a harder test, and keeps the gate's interval.
+// decideBesideGate is decide for arms that a gate has tested. A gate asks about each figure and averages none. The rows that it
+// lacks get their parts of the risk.
 func (c *Comparison) decideBesideGate() {
 	rows := slices.Concat(c.judgedByMetric()...)
 	for _, r := range rows {
-		if r.exceedsMargin() {
-			r.takeBoundsOfGate()
-			continue
+		if r.ofGate == nil {
+			r.decide(totalRisk / float64(len(rows)))
 		}
-		r.decide(totalRisk / float64(len(rows)))
-		r.takeBoundsOfGate()
 		switch {
-		case r.rank() != rankSignificant:
-		case r.ofGate == nil:
+		case r.rank() != rankSignificant, r.exceedsMargin():
+		case !r.hasMargin():
 			r.Why = r.Label + ": not tested by the gate"
 		default:
 			r.Why = r.Label + ": " + notBeyondMargin
 		}
-	}
-}
-
-// takeBoundsOfGate lets the interval end where the gate has shown the change to end. A gate's bound is not corrected for the other
-// rows, and only asks about its margin, so the row keeps its own if the two lie on different sides of 1.
-func (r *Row) takeBoundsOfGate() {
-	if r.ofGate == nil {
-		return
-	}
-	if bounded := r.ofGate.WithBounds(r.Comparison.Change); bounded.ExcludesOne() == r.ExcludesOne() {
-		r.Low, r.High = bounded.Low, bounded.High
 	}
 }
 
@@ -113,9 +133,17 @@ const notBeyondMargin = "not shown to exceed the gate's margin"
 // marginSuffix ends a conclusion whose differences a gate has all tested, and not named. For any other it is "".
 func (c *Comparison) marginSuffix() string {
 	differences := c.countRows(func(r *Row) bool { return r.rank() == rankSignificant })
-	small := c.countRows(func(r *Row) bool { return r.rank() == rankSignificant && r.ofGate != nil && !r.exceedsMargin() })
+	small := c.countRows(func(r *Row) bool { return r.rank() == rankSignificant && r.hasMargin() && !r.exceedsMargin() })
 	if small == 0 || small < differences {
 		return ""
 	}
 	return ", but " + notBeyondMargin
+}
+
+// IntervalName is what a heading or a legend calls the intervals. Those of a gate have the levels of its tests.
+func (c *Comparison) IntervalName() string {
+	if c.countRows(func(r *Row) bool { return r.ofGate != nil }) > 0 {
+		return "interval"
+	}
+	return "95 % interval"
 }

@@ -105,7 +105,7 @@ func (c *Comparison) screenOf(rows []*Row, findings []string) display.Screen {
 	s := display.Screen{
 		Headline: c.Headline(c.Conclusion()),
 		Reasons:  slices.Concat(c.Unvaried.Sentences(), c.Evidence(), c.PairsNote(), findings, c.warnings()),
-		Table:    display.Table{Header: []string{"metric", baseName + " -> " + headName, "change", "95 % interval", "n", "finding"}},
+		Table:    display.Table{Header: []string{"metric", baseName + " -> " + headName, "change", c.IntervalName(), "n", "finding"}},
 	}
 	names := c.caseNames()
 	for _, name := range casesOf(rows) {

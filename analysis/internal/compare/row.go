@@ -39,7 +39,7 @@ type Row struct {
 	stages    explain.StageShifts   // of the main row of two sessions
 	watched   bool                  // the row is there only because head is several times worse
 	ofRatios  bool                  // the figures of both sides are ratios to a common base
-	ofGate    *verdict.MetricResult // nil unless a gate has tested the figure
+	ofGate    *verdict.MetricResult // nil unless a gate has the figure, and so has given the Comparison
 	settledIn string                // the session that has the pairs of the row; see FromPairs
 }
 
@@ -139,10 +139,7 @@ func (r *Row) speeds(values []float64) []float64 {
 }
 
 // setFinding sets Finding and Why. A non-empty whyNotJudged is the reason to withhold judgement.
-func (r *Row) setFinding(whyNotJudged string, gate gateTests) {
-	if gate != nil {
-		r.ofGate = gate(r)
-	}
+func (r *Row) setFinding(whyNotJudged string) {
 	switch {
 	case math.IsNaN(r.Ratio):
 		r.Finding = NoRatio
@@ -159,8 +156,6 @@ func (r *Row) setFinding(whyNotJudged string, gate gateTests) {
 	case r.Base.Figure.Obscured || r.Head.Figure.Obscured:
 		r.Finding, r.Why = NotJudged, r.Label+": "+bycase.MarkObscured.Words()
 		r.SlowP = math.NaN()
-	case !r.Enough && r.exceedsMargin(): // the gate can do with fewer pairs than an interval
-		r.Finding = r.ofGate.Change().Direction()
 	case !r.Enough:
 		r.Finding = Few
 	default:
@@ -232,11 +227,14 @@ func (m *Matched) compareInPairs() []Row {
 	for i := range rows {
 		r := &rows[i]
 		r.Comparison, r.DroppedPairs = bycase.Compare(m.Base, m.Head, r.Metric), bycase.PairsOf(m.Base, m.Head, r.Metric).Lost
+		r.countSlow(slowAgainstBase)
+		if m.gate != nil {
+			r.takeFromGate(m.gate)
+		}
 		if r.Pairs > 0 { // the medians of the pairs, as in the verdict and its explanation
 			r.Base.median, r.Head.median = r.Comparison.Base, r.Comparison.Head
 		}
-		r.countSlow(slowAgainstBase)
-		r.setFinding(whyNotJudged, m.gate)
+		r.setFinding(whyNotJudged)
 	}
 	return rows
 }

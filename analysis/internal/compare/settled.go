@@ -44,7 +44,7 @@ func (c *Comparison) UsePairs(settlements []Side) {
 
 	paired = slices.DeleteFunc(paired, func(r Row) bool { return !r.judged() })
 	for _, r := range paired {
-		if !r.exceedsMargin() { // which is a harder test
+		if r.ofGate == nil {
 			r.decide(riskOfPairs / float64(len(paired)))
 		}
 		if i := slices.IndexFunc(c.Rows, func(old Row) bool { return old.Key == r.Key && old.Metric == r.Metric }); i >= 0 {
@@ -89,13 +89,12 @@ func (c *Comparison) pairsOf(settlement Side, plain *Row) []Row {
 	if m.Base == nil || m.Head == nil {
 		return nil
 	}
-	m.gate = settlement.Gate.between(pairing.Base, pairing.Head)
+	if m.gate = settlement.Gate.between(pairing.Base, pairing.Head); m.gate != nil {
+		m.gate.reversed = reversed
+	}
 	rows := m.compareInPairs()
 	for i := range rows {
 		rows[i].settledIn = filepath.Base(settlement.Session.Dir)
-		if reversed && !rows[i].Enough { // the finding would have the direction of the gate
-			rows[i].Finding = Few
-		}
 	}
 	return rows
 }

@@ -32,7 +32,7 @@ func (sr *Report) leadWithChange(p *Page) {
 		p.Verdict = "The " + strings.Join(phrase.Each(changes, func(r *compare.Row) string { return changeText(c, r) }), ", but the ")
 	}
 	if len(changes) == 1 {
-		p.Tone = toneOf(changes[0].Change())
+		p.Tone = toneOf(changes[0].Change().Direction())
 	}
 	if same := c.Sameness(); same != "" {
 		p.Verdict = same + ". " + p.Verdict

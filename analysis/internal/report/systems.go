@@ -9,7 +9,9 @@ import (
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/view"
 	"felix/internal/judge/contrast"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/gate"
+	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/verdicts"
@@ -28,7 +30,9 @@ func (sr *Report) sides() contrast.Sides {
 // chart needs, whose title would then contradict it.
 func (sr *Report) leadsWithChart() bool {
 	hasTwoSides := sr.sides().Named() || sr.comparesTwoVersions()
-	return hasTwoSides && slices.ContainsFunc(sr.comparisons[0].Rows, func(r compare.Row) bool { return r.Enough })
+	return hasTwoSides && slices.ContainsFunc(sr.comparisons[0].Rows, func(r compare.Row) bool {
+		return r.Enough && (r.Design != estimate.Pairs || r.Pairs >= stat.FewestPairs) // with fewer, a gate's intervals are very wide
+	})
 }
 
 // addServersVerdict puts the comparison of two servers at the top of the page. Its figures are the largest leads of both.
@@ -37,8 +41,8 @@ func addServersVerdict(p *Page, t gate.TwoArms) {
 	metrics := slices.Clone(t.Metrics)
 	slices.SortStableFunc(metrics, largestLeadFirst)
 	if len(metrics) > 0 {
-		leader := metrics[0].Change().Direction()
-		isOthersLead := func(m verdict.MetricResult) bool { return m.Change().Significant && m.Change().Direction() != leader }
+		leader := metrics[0].BeyondMargin()
+		isOthersLead := func(m verdict.MetricResult) bool { return m.ExceedsMargin() && m.BeyondMargin() != leader }
 		if i := slices.IndexFunc(metrics, isOthersLead); i > 1 {
 			metrics[1], metrics[i] = metrics[i], metrics[1]
 		}

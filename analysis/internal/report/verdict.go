@@ -180,7 +180,7 @@ func comparisonFigure(row *compare.Row) Figure {
 		Case:     row.Cell,
 		Value:    change.Words(),
 		Interval: fmt.Sprintf("95 %% interval %s, n=%d and %d trials", change.Span(), row.Base.Figure.N, row.Head.Figure.N),
-		Tone:     toneOf(change),
+		Tone:     toneOf(change.Direction()),
 	}
 }
 
@@ -348,27 +348,26 @@ func failedThenLargestFirst(a, b verdict.MetricResult) int {
 	return cmp.Compare(b.Change().Size(), a.Change().Size())
 }
 
-// gateFigures formats those of the first maxFigures metrics that have a bound as headline numbers.
+// gateFigures formats those of the first maxFigures metrics that have an interval as headline numbers.
 func gateFigures(metrics []verdict.MetricResult, names verdicts.CaseNames) []Figure {
 	var figures []Figure
 	for _, m := range metrics[:min(maxFigures, len(metrics))] {
-		bound := m.BoundText()
-		if bound == "" {
+		if !m.HasInterval() {
 			continue
 		}
 		figures = append(figures, Figure{
 			What:     m.Metric.Info().PlainName,
 			Case:     names.Of(m.Case),
 			Value:    m.Change().Words(),
-			Interval: fmt.Sprintf("shown to be %s, n=%d pairs", bound, m.N),
-			Tone:     toneOf(m.Change()),
+			Interval: fmt.Sprintf("interval %s, n=%d pairs", m.Change().Span(), m.N),
+			Tone:     toneOf(m.BeyondMargin()),
 		})
 	}
 	return figures
 }
 
-func toneOf(change contrast.Change) Tone {
-	switch change.Direction() {
+func toneOf(direction contrast.Direction) Tone {
+	switch direction {
 	case contrast.Worse:
 		return Bad
 	case contrast.Better:

@@ -41,6 +41,7 @@ func forestOf(c compare.Comparison, rows []compare.Row) *chart.Forest {
 			Source:  sideSource(&c.Head),
 		},
 		BaseSource: sideSource(&c.Base),
+		Interval:   c.IntervalName(),
 		HasTimes:   slices.ContainsFunc(rows, isTime),
 		HasRates:   slices.ContainsFunc(rows, func(r compare.Row) bool { return r.Main && r.Head.MainIsRate }),
 	}

@@ -43,14 +43,14 @@ func (s *Session) sweepPictures() ([]chart.Picture, error) {
 				Shape:   chart.ShapeOf(&head.Case.Case),
 				Source:  source,
 			},
-			Base: total.From, BaseSource: source, Head: "commit", HasTimes: metric.Info().Kind == runrecord.LatencyMetric,
+			Base: total.From, BaseSource: source, Head: "commit", Interval: "interval", HasTimes: metric.Info().Kind == runrecord.LatencyMetric,
 		}
 		for _, p := range course.Points {
 			const titleWidth = 44
 			plot.Rows = append(plot.Rows, chart.ForestRow{
 				Cell: phrase.Cut(w.Range.Title(p.To), titleWidth), Metric: metric.Label(), HigherIsBetter: metric.HigherIsBetter(),
 				Ratio: float64(p.Result.Ratio), Low: float64(p.Result.Low), High: float64(p.Result.High),
-				N: p.Result.N, TooFewTrials: p.Result.Coverage < 0.95,
+				N: p.Result.N, TooFewTrials: !p.Result.HasInterval(),
 				Worse: p.Finding == verdict.Worse, Better: p.Finding == verdict.Better,
 			})
 		}

@@ -2,6 +2,7 @@
 // The Design of the experiment chooses the method, and nothing else does. The results that are stored as JSON are filled from it.
 //
 // A comparison that stands alone has a 95 % interval. One of several gets its share of the risk from AtRisk.
+// The figures of a gate get theirs from Sequential.
 package estimate
 
 import (
@@ -35,6 +36,7 @@ type Comparison struct {
 	logs      []float64     // of head/base in each pair
 	narrowest stat.Interval // which the interval holds at any risk
 	byRanks   bool          // the interval is still narrowest
+	differs   float64       // see Sequential; 0 for any other interval
 }
 
 // Unknown returns a comparison without a ratio.
@@ -54,7 +56,7 @@ func (c Comparison) AtRisk(risk float64) Comparison {
 
 func (c Comparison) withStudentInterval(risk float64) Comparison {
 	low, high := c.log.interval(c.Allowance, risk)
-	c.byRanks = false
+	c.byRanks, c.differs = false, 0
 	return c.with(stat.Interval{Low: min(low, c.narrowest.Low), High: max(high, c.narrowest.High), Coverage: 1 - risk})
 }
 
@@ -71,6 +73,8 @@ func (c Comparison) P() float64 {
 	switch {
 	case !c.Enough:
 		return math.NaN()
+	case c.differs > 0:
+		return c.sequentialP()
 	case c.byRanks:
 		return stat.CentreP(c.logs)
 	case narrowestAgrees:

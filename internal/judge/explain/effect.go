@@ -38,7 +38,7 @@ func isOfMemory(m runrecord.Metric) bool {
 
 func (e *Effect) isLatency() bool { return e.Metric.Info().Kind == runrecord.LatencyMetric }
 
-func (e *Effect) proved() bool { return e.judged != nil && e.judged.Change().Significant }
+func (e *Effect) proved() bool { return e.judged != nil && e.judged.ExceedsMargin() }
 func (e *Effect) failed() bool { return e.judged != nil && e.judged.Outcome == verdict.Fail }
 
 // rivalsVerdict reports whether the verdict has another estimate of the change, from other pairs.
@@ -63,12 +63,13 @@ func (e *Effect) statement() string {
 	switch {
 	case e.proved() && e.isLasting():
 		return e.Name + " is higher: " + e.judged.Change().Values()
-	case e.proved():
-		return e.Name + " is " + e.judged.ChangeText() + ": " + e.judged.Change().Values()
+	case e.proved(), e.judged != nil && !e.rivalsVerdict() && !e.isLasting():
+		return e.Name + " is " + e.judged.Change().String() + ": " + e.judged.Change().Values()
 	case e.rivalsVerdict() && e.confirmsVerdict():
-		return fmt.Sprintf("%s is %s: %s, n=%d; significant in all %d pairs", e.Name, e.judged.ChangeText(), e.judged.Change().Values(), e.judged.N, e.N)
+		return fmt.Sprintf("%s is %s: %s, n=%d; further pairs, which the verdict does not count, confirm it (%d in all)",
+			e.Name, e.judged.Change().String(), e.judged.Change().Values(), e.judged.N, e.N)
 	case e.rivalsVerdict():
-		return e.Name + " is significantly " + phrase.Either(e.Ratio > 1, "higher", "lower") + " in " + phrase.Count(e.N, "pair")
+		return fmt.Sprintf("%s is %s with further pairs, which the verdict does not count (%d in all)", e.Name, phrase.Either(e.Ratio > 1, "higher", "lower"), e.N)
 	case e.P > alphaEffect && e.logs != nil && e.compared == nil: // another test has judged it, such as that of a ranking
 		return e.Name + " is " + e.tested().Words() + ": " + e.scaled()
 	}
@@ -79,6 +80,9 @@ func (e *Effect) statement() string {
 func (e *Effect) item() string {
 	if e.rivalsVerdict() {
 		return e.Name
+	}
+	if e.judged != nil && !e.isLasting() && optional.Finite(e.tested().Low) { // or the list says that the trials are too few
+		return e.Name + " " + e.judged.Change().String() + ": " + e.judged.Change().Values()
 	}
 	return e.Name + " " + e.relativeChange()
 }

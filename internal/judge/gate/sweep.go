@@ -72,6 +72,7 @@ func (x *Experiment) judgeSweep(spec verdict.Spec, records []*runrecord.Record, 
 	}
 	commits := x.Range.Measured()
 	v, w := two(spec, verdict.Ends(commits, rounds)), verdict.Follow(spec, commits, rounds)
+	w.TakeEnds(&v)
 	v.Wanted = append(v.Wanted, w.Wanted(&v, spec)...)
 	return Sweep{TwoArms: x.withNotes(v), Sweep: w, Range: x.Range}
 }

@@ -15,6 +15,7 @@ import (
 )
 
 // Experiment.Within only adds pairs to those that the gate wants. The gate's tests hold after any number of them.
+// Their interval narrows too slowly for a goal, so the main figure of each case has that of package precision, wherever it is shown.
 
 // Amounts says by how much head differs from base, in a session with Experiment.Within.
 type Amounts struct {
@@ -68,6 +69,9 @@ func (x *Experiment) withAmounts(t TwoArms, cases []pairing.PairedCase) TwoArms 
 		shown := e.Change
 		if !e.Enough {
 			shown = contrast.By(e.Ratio)
+		} else {
+			e.Significant = e.AtRisk(t.Alpha / float64(2*len(cases))).Significant // the other figures have a share of the risk too
+			t.Restate(c.Name, metric, e)
 		}
 		t.Within.Cases = append(t.Within.Cases, Amount{
 			Case: c.Name, Metric: metric, N: e.Pairs, Met: x.Within.IsMet(e),

@@ -199,6 +199,7 @@ func (r *AAResult) measureNoise(s *Spec, cases []pairing.PairedCase) {
 		for _, metric := range examined.gated {
 			values := valuesOf(&examined, metric)
 			m := values.untestedResult()
+			m.setComparison(values.Estimate()) // no test has chosen the number of these pairs
 			sd := float64(m.SD)
 			r.Floors = append(r.Floors, MetricNoise{
 				Case: m.Case, Metric: metric, N: m.N, SD: m.SD, Ratio: m.Ratio, Low: m.Low, High: m.High, Slot: slotEffect(&examined, metric),

@@ -159,7 +159,7 @@ func (v *ArmsVerdict) addComparison(c *Comparison, j *judge) {
 			m.Finding = Worse
 		case r.Improved:
 			m.Finding = Better
-			c.Verdict.Reasons = append(c.Verdict.Reasons, r.reason(CodeBetter, fmt.Sprintf(" (significant: %s)", pText(r.PBetter))))
+			c.Verdict.Reasons = append(c.Verdict.Reasons, r.why(CodeBetter))
 		case r.Outcome == Pass:
 			m.Finding = Alike
 		}

@@ -89,7 +89,7 @@ func TestArmsOutcomes(t *testing.T) {
 		{"an arm that never ran", verdict.Spec{}, []string{"before", "fix", "gone"}, quiet(30), verdict.CannotJudge, []string{"gone against before", "only in base"}},
 		{"too few rounds", verdict.Spec{}, threeArms, quiet(5), verdict.Inconclusive, []string{"n=5"}},
 		{"a family too large", verdict.Spec{Looks: []int{8}}, threeArms, quiet(30), verdict.CannotJudge, []string{"too few pairs to find a regression: the last look needs 9"}},
-		{"noise", verdict.Spec{}, threeArms, rounds(t, 30, 0.4, rand.New(rand.NewPCG(3, 3)), none, threeArms...), verdict.Inconclusive, []string{"shown to be at worst"}},
+		{"noise", verdict.Spec{}, threeArms, rounds(t, 30, 0.4, rand.New(rand.NewPCG(3, 3)), none, threeArms...), verdict.Inconclusive, []string{"a pass has to rule out"}},
 		{"ends early", verdict.Spec{}, threeArms, rounds(t, 14, 0.3, rand.New(rand.NewPCG(3, 3)), none, threeArms...), verdict.Inconclusive, []string{"measuring ended with 2 of 2 cases still open"}},
 		{"hosts", verdict.Spec{}, threeArms, change(quiet(30), func(r *runrecord.Record) { r.Host.Fingerprint = *r.Arm }), verdict.CannotJudge, []string{"different hosts"}},
 		{"losing messages in one arm", verdict.Spec{}, threeArms, change(quiet(30), func(r *runrecord.Record) { r.Valid = *r.Arm != "fix" }),

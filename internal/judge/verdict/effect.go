@@ -5,9 +5,8 @@ import (
 	"math"
 
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/stat"
+	"felix/internal/judge/estimate"
 	"felix/internal/record/runrecord"
-	"felix/internal/small/phrase"
 )
 
 // Every text gives an effect as the change from base to head, head/base - 1. The tests work with how much worse head
@@ -21,51 +20,43 @@ func RatioOf(m runrecord.Metric, worse float64) float64 {
 	return 1 + worse
 }
 
-// Change returns what r has found. It is significant only beyond the fail margin, and after the correction for all tests.
+// Change returns what r has found.
 func (r *MetricResult) Change() contrast.Change {
-	c := r.WithBounds(contrast.Within(r.Ratio, r.Low, r.High))
+	c := contrast.Within(r.Ratio, r.Low, r.High)
 	c.Base, c.Head, c.Unit = float64(r.BaseMedian), float64(r.HeadMedian), r.Unit
-	c.HigherIsBetter, c.Significant = r.Metric.HigherIsBetter(), r.Outcome == Fail || r.Improved
-	c.AsMeasured = r.IsLasting()
+	c.HigherIsBetter, c.AsMeasured = r.Metric.HigherIsBetter(), r.IsLasting()
+	c.Significant = r.ExceedsMargin() || r.Finding == contrast.Better || r.Finding == contrast.Worse
 	return c
 }
 
-// WithBounds returns c with the ends of its interval at the bounds of the sequential test, as far as there are any. Only these
-// hold when the data have chosen the moment to stop.
-func (r *MetricResult) WithBounds(c contrast.Change) contrast.Change {
-	if stat.Positive(float64(r.Above)) {
-		c.Low = float64(r.Above)
-	}
-	if stat.Positive(float64(r.Below)) {
-		c.High = float64(r.Below)
-	}
-	return c
+// Comparison returns the estimate, the interval and the finding, for whoever shows the same pairs.
+func (r *MetricResult) Comparison() estimate.Comparison { return r.comparison }
+
+func (r *MetricResult) setComparison(c estimate.Comparison) {
+	c.HigherIsBetter, c.Significant = r.Metric.HigherIsBetter(), c.Significant || r.ExceedsMargin()
+	r.comparison, r.Ratio, r.Low, r.High, r.Finding = c, Number(c.Ratio), Number(c.Low), Number(c.High), c.Direction()
 }
 
-// ChangeText gives the change for a sentence. A significant one has the bound of the test that has proved it, as in
-// "35.3 % higher (at least 27.3 %)".
-func (r *MetricResult) ChangeText() string {
-	change, bound := r.Change(), float64(r.Above)
-	if change.Ratio < 1 {
-		bound = float64(r.Below)
+// ExceedsMargin reports whether the change, for better or worse, is shown to be larger than the fail margin.
+func (r *MetricResult) ExceedsMargin() bool { return r.Outcome == Fail || r.Improved }
+
+// BeyondMargin returns the direction of a change that ExceedsMargin. Any other is unclear.
+func (r *MetricResult) BeyondMargin() contrast.Direction {
+	if !r.ExceedsMargin() {
+		return contrast.Unclear
 	}
-	if !change.Significant || !stat.Positive(bound) {
-		return change.Words()
-	}
-	return fmt.Sprintf("%s (at least %s %%)", change.Words(), phrase.Percent(math.Abs(bound-1)))
+	return r.Change().Direction()
 }
 
-// BoundText gives Above and Below as changes, such as "below +4.0 %". It is "" if there is neither.
-func (r *MetricResult) BoundText() string {
-	switch above, below := stat.Positive(float64(r.Above)), stat.Positive(float64(r.Below)); {
-	case above && below:
-		return contrast.Within(r.Ratio, r.Above, r.Below).Span()
-	case above:
-		return "above " + contrast.By(r.Above).Percent()
-	case below:
-		return "below " + contrast.By(r.Below).Percent()
+// HasInterval reports whether the pairs are enough for an interval.
+func (r *MetricResult) HasInterval() bool { return !math.IsNaN(float64(r.Low)) }
+
+// AtWorst returns the worse end of the interval as a share like Worse, or NaN if there is none.
+func (r *MetricResult) AtWorst() float64 {
+	if r.Metric.HigherIsBetter() {
+		return 1/float64(r.Low) - 1
 	}
-	return ""
+	return float64(r.High) - 1
 }
 
 // MarginText formats a share by which a metric is worse as a change. For 0.05, that is "5.0 % higher"

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 
 	"felix/internal/judge/contrast"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/scout"
 	"felix/internal/judge/stat"
@@ -48,6 +48,7 @@ func (j *judge) finish() {
 			j.Retired = append(j.Retired, Retired{Case: e.paired.Name, Look: slices.Index(s.Looks, len(e.pairs)) + 1, Pairs: len(e.pairs)})
 		}
 	}
+	j.setIntervals()
 	j.addMetricReasons()
 	j.addLimitReasons()
 	j.addSlowModeReasons()
@@ -110,15 +111,15 @@ func (j *judge) addMetricReasons() {
 	var open []*MetricResult
 	for i := range j.Metrics {
 		r := &j.Metrics[i]
-		j.setBounds(r)
+		j.setMDE(r)
 		switch r.Outcome {
 		case Fail:
-			j.Reasons = append(j.Reasons, r.reason(CodeWorse, fmt.Sprintf(": significantly more than %s (%s)", r.failsBeyond(), pText(r.PWorse))))
+			j.Reasons = append(j.Reasons, r.why(CodeWorse))
 		case Continue:
 			r.Outcome, open = Inconclusive, append(open, r)
 		}
 		if r.Improved {
-			j.Improvements = append(j.Improvements, r.reason(CodeRemark, fmt.Sprintf(" (significant: %s)", pText(r.PBetter))))
+			j.Improvements = append(j.Improvements, r.why(CodeRemark))
 		}
 		if _, own := j.spec.Margins[r.Metric]; (own || j.spec.adds(r.Metric)) && !r.Watched {
 			j.Margins = j.Margins.with(r.Metric, j.spec.margin(r.Metric))
@@ -130,25 +131,51 @@ func (j *judge) addMetricReasons() {
 	worry := func(r *MetricResult) float64 { return float64(r.Worse) / r.PassMargin }
 	slices.SortStableFunc(open, func(a, b *MetricResult) int { return cmp.Compare(worry(b), worry(a)) })
 	for _, r := range open {
-		j.Reasons = append(j.Reasons, r.reason(CodeOpen, ": "+r.whyOpen()))
+		j.Reasons = append(j.Reasons, r.why(CodeOpen))
 	}
 }
 
-// whyOpen says what has been shown of an undecided metric, and what has not.
+// why returns the sentence on a metric that has failed, is open, or else has improved.
+func (r *MetricResult) why(code Code) Reason {
+	if code == CodeWorse {
+		return r.reason(code, fmt.Sprintf(": significantly more than %s (%s)", r.failsBeyond(), pText(r.PWorse)))
+	} else if code == CodeOpen {
+		return r.reason(code, ": "+r.whyOpen())
+	}
+	return r.reason(code, fmt.Sprintf(" (significant: %s)", pText(r.PBetter)))
+}
+
+// whyOpen says what an undecided metric lacks.
 func (r *MetricResult) whyOpen() string {
-	atMost := float64(r.AtMost)
 	switch {
 	case r.looksWorse:
 		return "it looks worse, and the pairs are too few to fail or to clear it"
-	case math.IsInf(atMost, 1):
+	case !r.HasInterval():
 		return "too few pairs to show a bound"
 	case r.N < stat.FewestPairs:
-		return fmt.Sprintf("shown to be at worst %s, but a pass needs %d pairs", MarginText(r.Metric, atMost), stat.FewestPairs)
-	case atMost > r.PassMargin:
-		return fmt.Sprintf("shown to be at worst %s, but a pass needs %s", MarginText(r.Metric, atMost), MarginText(r.Metric, r.PassMargin))
+		return fmt.Sprintf("a pass needs %d pairs", stat.FewestPairs)
+	case r.AtWorst() > r.PassMargin:
+		return "a pass has to rule out " + MarginText(r.Metric, r.PassMargin)
 	}
-	return fmt.Sprintf("shown to be at worst %s, but more pairs may still prove a change of over %s",
-		MarginText(r.Metric, atMost), percent(r.FailMargin))
+	return "more pairs may still prove a change of over " + percent(r.FailMargin)
+}
+
+// Restate gives a judged figure the interval of c, which must come from the same pairs, in its result and in its sentences. It is
+// for a rule that measures on until that interval is narrow. The outcome stays.
+func (v *Verdict) Restate(caseName string, m runrecord.Metric, c estimate.Comparison) {
+	i := slices.IndexFunc(v.Metrics, func(r MetricResult) bool { return r.Case == caseName && r.Metric == m })
+	if i < 0 {
+		return
+	}
+	r := &v.Metrics[i]
+	r.setComparison(c)
+	for _, reasons := range [][]Reason{v.Reasons, v.Improvements} {
+		for k, old := range reasons {
+			if old.Case == caseName && old.Metric == m && old.format == r.why(old.Code).format {
+				reasons[k] = r.why(old.Code)
+			}
+		}
+	}
 }
 
 // addSlowModeReasons tells of each case in which head has more slow trials, whatever the outcome is.

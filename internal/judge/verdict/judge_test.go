@@ -127,7 +127,7 @@ func TestGateVerdicts(t *testing.T) {
 	}{
 		{name: "nothing changed", cases: pairtest.Shifted(30, 0, pairtest.ThroughputCase, pairtest.LatencyCase).Cases, want: verdict.Pass, exit: 0, words: []string{"all 4 metrics"}},
 		{name: "throughput halves", cases: pairtest.Shifted(30, math.Log(2), pairtest.ThroughputCase).Cases, want: verdict.Fail, exit: 1,
-			words: []string{"delivered is ", " % lower (at least ", "n=30", "significantly more than 4.8 % lower"}},
+			words: []string{"delivered is ", " % lower [", "n=30", "significantly more than 4.8 % lower"}},
 		{name: "throughput doubles", cases: pairtest.Shifted(30, -math.Log(2), pairtest.ThroughputCase).Cases, want: verdict.Pass, exit: 0},
 		{name: "latency doubles", cases: pairtest.Shifted(30, math.Log(2), pairtest.LatencyCase).Cases, want: verdict.Fail, exit: 1, words: []string{"p99 is 10"}},
 		{name: "latency halves", cases: pairtest.Shifted(30, -math.Log(2), pairtest.LatencyCase).Cases, want: verdict.Pass, exit: 0},
@@ -141,7 +141,7 @@ func TestGateVerdicts(t *testing.T) {
 		{name: "between the margins at the cap", spec: verdict.Spec{Looks: []int{12}}, cases: pairtest.Shifted(12, math.Log(1.09), pairtest.ThroughputCase).Cases,
 			want: verdict.Fail, exit: 1},
 		{name: "noise floor raises the margin", spec: verdict.Spec{NoiseFloor: verdict.NoiseFloor{"delivered_bytes_per_sec": 0.8, verdict.CaseMetric(pairtest.ThroughputCase.Key, runrecord.CPUSecondsPerGB): 0.8}},
-			cases: pairtest.Shifted(8, math.Log(1.2), pairtest.ThroughputCase).Cases, want: verdict.Inconclusive, exit: 3, words: []string{"shown to be at worst 1", "but a pass needs 9.1 % lower"}},
+			cases: pairtest.Shifted(8, math.Log(1.2), pairtest.ThroughputCase).Cases, want: verdict.Inconclusive, exit: 3, words: []string{"% lower [", "a pass has to rule out 9.1 % lower"}},
 		{name: "inconclusive passes if asked to", spec: verdict.Spec{Inconclusive: verdict.PassInconclusive, NoiseFloor: verdict.NoiseFloor{"delivered_bytes_per_sec": 0.8, "cpu_s_per_gb": 0.8}},
 			cases: pairtest.Shifted(8, math.Log(1.2), pairtest.ThroughputCase).Cases, want: verdict.Inconclusive, exit: 0},
 		{name: "inconclusive fails if asked to", spec: verdict.Spec{Inconclusive: verdict.FailInconclusive, NoiseFloor: verdict.NoiseFloor{"delivered_bytes_per_sec": 0.8, "cpu_s_per_gb": 0.8}},

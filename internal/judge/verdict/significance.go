@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/judge/contrast"
 	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/scout"
@@ -112,9 +113,10 @@ func (s *Spec) testMetric(e *examinedCase, pv *pairedValues) MetricResult {
 	r.Watched = !slices.Contains(e.gated, pv.metric)
 	r.Scouted = r.Watched || e.scouted || s.Scouting && (guard || pv.metric != pv.metric.Plain())
 	r.test, r.Guard = stat.NewSequence(changes), guard && !r.Scouted
-	r.forPass = r.test
+	forPass := r.test
 	if quieter := pairing.SustainedByBusyTime(e.validPairs, pv.metric); quieter != nil {
-		r.forPass = stat.NewSequence(quieter)
+		forPass = stat.NewSequence(quieter)
+		r.quieter = &forPass
 	}
 	// A noise floor is the noise of one pair. It raises only the fail margin, and the less the more pairs there are.
 	margin, floor := s.marginOf(e, pv.metric), s.NoiseFloor.At(pv.caseName, pv.metric)
@@ -126,7 +128,7 @@ func (s *Spec) testMetric(e *examinedCase, pv *pairedValues) MetricResult {
 	}
 	test := func(margin Margin) {
 		r.FailMargin, r.PassMargin = margin.Fail, margin.Pass
-		r.PWorseRaw, r.PLess = Number(r.test.FarAbove(math.Log1p(margin.Fail))), Number(r.forPass.Below(math.Log1p(margin.Pass)))
+		r.PWorseRaw, r.PLess = Number(r.test.FarAbove(math.Log1p(margin.Fail))), Number(forPass.Below(math.Log1p(margin.Pass)))
 	}
 	test(Margin{Fail: max(margin.Fail, floor/math.Sqrt(float64(r.N))), Pass: margin.Pass})
 	r.pBetterRaw, r.pMore = r.test.FarBelow(-math.Log1p(r.FailMargin)), Number(r.test.Above(-math.Log1p(r.PassMargin)))
@@ -140,45 +142,61 @@ func (s *Spec) testMetric(e *examinedCase, pv *pairedValues) MetricResult {
 	return r
 }
 
-// setBounds sets the bounds of r and r.MDE. A regression fails half of the time if it exceeds the margin by as much as the
-// estimate exceeds the lower bound.
-func (j *judge) setBounds(r *MetricResult) {
-	const errorsForPower = 0.84 // so many standard errors more, and it fails 80 % of the time
-	least, most := math.Inf(-1), r.upperBound(j.Alpha)
-	r.AtMost = Number(math.Expm1(most))
-	switch {
-	case r.Outcome == Fail:
-		least, most = r.test.LowerBound(j.levelOf(float64(r.PWorseRaw), r.PWorse)), math.Inf(1)
-	case r.Improved:
-		most = -r.test.Mirrored().LowerBound(j.levelOf(r.pBetterRaw, r.pBetter))
-	case j.comparisons > 1:
-		least = -r.test.Mirrored().UpperBound(j.Alpha)
+// setIntervals gives every figure its interval and its finding. Both directions of all figures share Alpha, so that equal sides
+// are seldom called different. Half of it is for the main figures of the cases.
+//
+// A change beyond the fail margin keeps the level of the test that has shown it. It also raises the level of the others, as each
+// discovery does in the procedure of Benjamini and Hochberg: what is bounded is the share of findings that are false.
+func (j *judge) setIntervals() {
+	discoveries := 0
+	for i := range j.Metrics {
+		if j.Metrics[i].ExceedsMargin() {
+			discoveries++
+		}
 	}
-	// A sequential test keeps the best bound that it has ever had, and later pairs can move the estimate beyond that.
-	estimate := math.Log1p(float64(r.Worse))
-	least, most = min(least, estimate), max(most, estimate)
-	if r.Metric.HigherIsBetter() {
-		least, most = -most, -least
+	levelAmong := func(figures int) float64 {
+		const halves, directions = 2, 2
+		return j.Alpha / float64(halves*directions*j.comparisons) * min(1, float64(1+discoveries)/float64(max(1, figures)))
 	}
-	r.Above, r.Below = Number(math.Exp(least)), Number(math.Exp(most))
-
-	uncertainty := estimate - r.test.LowerBound(j.strictestLevelOf(r))
-	r.MDE = Number(math.Expm1(math.Log1p(r.FailMargin) + uncertainty + errorsForPower*float64(r.SD)/math.Sqrt(float64(r.N))))
+	figures := max(j.Tests, len(j.Metrics)) + len(j.Shown) + len(j.SideEffects)
+	for _, results := range [][]MetricResult{j.Metrics, j.Shown, j.SideEffects} {
+		for i := range results {
+			r, level := &results[i], levelAmong(figures-len(j.Modes))
+			if slices.ContainsFunc(j.Modes, func(m SlowModeResult) bool { return m.Case == r.Case && m.Metric == r.Metric }) {
+				level = levelAmong(len(j.Modes))
+			}
+			if r.Outcome == Fail {
+				level = j.levelOf(float64(r.PWorseRaw), r.PWorse)
+			} else if r.Improved {
+				level = j.levelOf(r.pBetterRaw, r.pBetter)
+			}
+			c := r.comparison.Sequential(j.Alpha, level)
+			if r.quieter != nil && c.Enough && !c.Significant {
+				c.Low = r.lowByQuieter(c, j.Alpha)
+			}
+			r.setComparison(c)
+		}
+	}
 }
 
-// upperBound returns the bound of the test for a pass. If that test has used a quieter measure, whose bound excludes the estimate,
-// the two disagree on the size of the change. Then the metric's own bound stands, or the margin that both have kept.
-func (r *MetricResult) upperBound(alpha float64) float64 {
-	estimate, margin := math.Log1p(float64(r.Worse)), math.Log1p(r.PassMargin)
-	bound := r.forPass.UpperBound(alpha)
-	if bound >= estimate {
-		return bound
+// lowByQuieter returns the lower end of a rate whose pass is decided by a quieter measure. If the bound of that excludes the estimate,
+// the two disagree on the size of the change. Then the rate's own bound stands, or the margin that both have kept.
+func (r *MetricResult) lowByQuieter(own estimate.Comparison, alpha float64) float64 {
+	low, margin := math.Exp(-r.quieter.UpperBound(alpha)), RatioOf(r.Metric, r.PassMargin)
+	switch {
+	case low > 0 && low <= own.Ratio:
+		return min(1, low)
+	case r.Outcome == Pass && own.Ratio > margin:
+		return max(own.Low, margin)
 	}
-	own := max(estimate, r.test.UpperBound(alpha))
-	if r.Outcome == Pass && estimate < margin {
-		return min(own, margin)
-	}
-	return own
+	return own.Low
+}
+
+// setMDE sets r.MDE. A regression fails half of the time if it exceeds the margin by as much as the estimate exceeds the lower bound.
+func (j *judge) setMDE(r *MetricResult) {
+	const errorsForPower = 0.84 // so many standard errors more, and it fails 80 % of the time
+	uncertainty := math.Log1p(float64(r.Worse)) - r.test.LowerBound(j.strictestLevelOf(r))
+	r.MDE = Number(math.Expm1(math.Log1p(r.FailMargin) + uncertainty + errorsForPower*float64(r.SD)/math.Sqrt(float64(r.N))))
 }
 
 // levelOf returns the level that the correction has demanded of a significant test.
@@ -189,22 +207,23 @@ func (j *judge) levelOf(raw float64, corrected Number) float64 {
 	return j.Level * raw / float64(corrected)
 }
 
-// untestedResult returns a result with the medians and the ratio, but without margins or p-values.
+// untestedResult returns a result with the medians and the ratio, but without an interval, margins or p-values.
 func (pv *pairedValues) untestedResult() MetricResult {
 	e := pv.Estimate()
 	r := MetricResult{
 		Case: pv.caseName, Metric: pv.metric, Unit: pv.metric.Unit(), N: e.Pairs,
-		BaseMedian: Number(e.Base), HeadMedian: Number(e.Head), Coverage: Number(e.Coverage),
+		BaseMedian: Number(e.Base), HeadMedian: Number(e.Head), Ratio: Number(e.Ratio),
 		Worse: Number(e.Ratio - 1), SD: Number(stat.StandardDeviation(pv.Changes())),
-		MDE: unknown, AtMost: unknown, PWorse: unknown, PWorseRaw: unknown, PLess: unknown,
+		Low: unknown, High: unknown, Finding: contrast.Unclear, comparison: e,
+		MDE: unknown, PWorse: unknown, PWorseRaw: unknown, PLess: unknown,
 	}
-	if r.Ratio, r.Low, r.High = numbersOf(e); pv.Inverted {
+	if pv.Inverted {
 		r.Worse = Number(1/e.Ratio - 1)
 	}
 	return r
 }
 
-// numbersOf returns head/base with its interval, which is printed but does not affect the outcome.
+// numbersOf returns head/base with its interval.
 func numbersOf(e estimate.Comparison) (ratio, low, high Number) {
 	return Number(e.Ratio), Number(e.Low), Number(e.High)
 }

@@ -5,12 +5,14 @@ import (
 	"slices"
 
 	"felix/internal/judge/stat"
+	"felix/internal/record/runrecord"
 )
 
 // SlowModeResult says whether head has more unusually slow trials than base. A change that makes
 // every fifth trial slow hardly moves the median, so such a "slow mode" needs a test of its own.
 type SlowModeResult struct {
-	Case string `json:"cell"` // name of the benchmark case
+	Case   string           `json:"cell"`   // name of the benchmark case
+	Metric runrecord.Metric `json:"metric"` // by which a trial is slow
 	SlowTrials
 
 	// Fisher's exact test of "head has more slow trials".
@@ -52,6 +54,7 @@ func (s *Spec) compareSlowTrials(e *examinedCase, cases int, ended bool) SlowMod
 	slow := CountSlow(&values.Values, metric)
 	r := SlowModeResult{
 		Case:       e.paired.Name,
+		Metric:     metric,
 		SlowTrials: slow,
 		P:          unknown,
 		Unit:       metric.Unit(),

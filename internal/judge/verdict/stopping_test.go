@@ -154,7 +154,7 @@ func TestBetweenTheMargins(t *testing.T) {
 
 // A budget that ended after 9 pairs once gave "too few pairs: 9, but the first analysis needs 12", without a single figure.
 func TestEveryPairCounts(t *testing.T) {
-	for n, want := range map[int]string{1: "too few pairs to show a bound", 9: "shown to be at worst"} {
+	for n, want := range map[int]string{1: "too few pairs to show a bound", 9: "a pass has to rule out"} {
 		g := pairtest.NewSimulated(n, pairtest.LatencyCase).Each(func(i int, p *pairing.Pair) {
 			pairtest.Set(p.Head, 0.1*float64(i%2), 0)
 			p.Base.DurationNs, p.Head.DurationNs = int64(time.Second), int64(time.Second)

@@ -129,6 +129,7 @@ func follow(s *Spec, total *pairedValues, commits []SweptCommit, armCase *pairin
 		r, others := &change.Result, float64(len(commits)-1)
 		margin := s.marginIn(values.key, r.Metric)
 		r.FailMargin, r.PassMargin = margin.Fail, margin.Pass
+		r.setComparison(r.comparison.Sequential(s.Alpha, s.Alpha/others))
 		if test := stat.NewSequence(values.Changes()); others*test.FarAbove(math.Log1p(r.FailMargin)) <= s.Alpha {
 			change.Finding = Worse
 		} else if others*test.FarBelow(-math.Log1p(r.FailMargin)) <= s.Alpha {
@@ -147,7 +148,7 @@ func follow(s *Spec, total *pairedValues, commits []SweptCommit, armCase *pairin
 			gaps, before = append(gaps, g), commit
 		}
 	}
-	if c.Total().Result.Change().ExcludesOne() {
+	if ends := stat.NewSequence(total.Changes()); min(ends.FarAbove(0), ends.FarBelow(0)) <= s.Alpha {
 		c.findShape(gaps)
 	}
 	return c
@@ -189,6 +190,17 @@ func (c *Course) findShape(gaps []gap) {
 		c.Shape = ShapeStep
 	} else if slope {
 		c.Shape = ShapeSlope
+	}
+}
+
+// TakeEnds gives the last commit of each course the interval that it has in v, the verdict on the ends.
+func (w *Sweep) TakeEnds(v *Verdict) {
+	for _, judged := range v.Figures() {
+		for i := range w.Courses {
+			if total := &w.Courses[i].Total().Result; total.Case == judged.Case && total.Metric == judged.Metric && judged.HasInterval() {
+				total.setComparison(judged.comparison)
+			}
+		}
 	}
 }
 

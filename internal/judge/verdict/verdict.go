@@ -4,7 +4,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"slices"
 
+	"felix/internal/judge/contrast"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
@@ -93,6 +96,15 @@ type Retired struct {
 // ExitCode returns the process exit code for v.Outcome. For an inconclusive outcome, v.Inconclusive chooses the code.
 func (v *Verdict) ExitCode() int { return v.Inconclusive.ExitCode(v.Outcome, v.Faults) }
 
+// Figures returns all results: the judged ones, those that are only shown, and those of the scouts.
+func (v *Verdict) Figures() []MetricResult {
+	all := slices.Concat(v.Metrics, v.Shown, v.SideEffects)
+	for i := range v.Scouts {
+		all = append(all, v.Scouts[i].Metrics...)
+	}
+	return all
+}
+
 // MetricResult is the result for one metric of one case. A Number is NaN if there are too few pairs to compute it.
 type MetricResult struct {
 	Case   string           `json:"cell"`
@@ -109,16 +121,15 @@ type MetricResult struct {
 	BaseMedian Number `json:"base_median"` // over the N pairs
 	HeadMedian Number `json:"head_median"`
 	Ratio      Number `json:"ratio"` // Hodges-Lehmann estimate of head/base
-	Low        Number `json:"low"`   // Low and High bound the Wilcoxon confidence interval of Ratio
-	High       Number `json:"high"`
-	Coverage   Number `json:"coverage"` // confidence level of the interval; below 0.95 if N is too small
-	Worse      Number `json:"worse"`    // 0.10 means 10 % worse, whichever direction is better; negative means better
-	AtMost     Number `json:"at_most"`  // the least that Worse is shown to be below, at the level of a pass
-	SD         Number `json:"sd"`       // standard deviation of log(head/base) over the pairs
-	// Above and Below bound head/base by the test that has decided the metric, or else by that for a pass. A side without a
-	// bound is 0 or unknown.
-	Above Number `json:"shown_above,omitempty"`
-	Below Number `json:"shown_below,omitempty"`
+	Worse      Number `json:"worse"` // 0.10 means 10 % worse, whichever direction is better; negative means better
+	SD         Number `json:"sd"`    // standard deviation of log(head/base) over the pairs
+
+	// Low and High are the interval of Ratio. Finding says whether head is better or worse by any amount, and Outcome what the
+	// margins make of that. All three are filled from Comparison.
+	Low     Number             `json:"low"`
+	High    Number             `json:"high"`
+	Finding contrast.Direction `json:"finding"`
+
 	// MDE is the minimum detectable effect, 0.10 for 10 %. A regression of this size would have failed with these pairs
 	// with a probability of about 80 %.
 	MDE Number `json:"mde"`
@@ -148,24 +159,20 @@ type MetricResult struct {
 	Unneeded bool    `json:"unneeded"`        // whether the metric would pass without its waiver
 	Outcome  Outcome `json:"outcome"`         // pass, fail or inconclusive; continue while measuring goes on
 
-	test           stat.Sequence // of the changes
-	forPass        stat.Sequence // the same, or of a quieter measure of them
-	looksWorse     bool          // by the scouts' rule, if it is Scouted
-	pBetterRaw     float64       // PBetter before the correction
-	pBetter, pMore Number        // see ArmMetric
+	comparison     estimate.Comparison
+	test           stat.Sequence  // of the changes
+	quieter        *stat.Sequence // of a quieter measure of them, if there is one; it decides a pass
+	looksWorse     bool           // by the scouts' rule, if it is Scouted
+	pBetterRaw     float64        // PBetter before the correction
+	pBetter, pMore Number         // see ArmMetric
 }
 
-// String returns the metric in one line, with its change, its number of pairs and its bound.
-func (r *MetricResult) String() string {
-	if bound := r.BoundText(); bound != "" && !r.Change().Significant && !r.IsLasting() {
-		return r.reason(CodeRemark, ": shown to be "+bound).String()
-	}
-	return r.reason(CodeRemark, "").String()
-}
+// String returns the metric in one line, with its change, its interval and its number of pairs.
+func (r *MetricResult) String() string { return r.reason(CodeRemark, "").String() }
 
 // reason returns the figures of the metric, followed by more.
 func (r *MetricResult) reason(code Code, more string) Reason {
-	format, args := "%s is %s", []any{r.Metric.Label(), r.ChangeText()}
+	format, args := "%s is %s", []any{r.Metric.Label(), r.Change().String()}
 	if r.IsLasting() {
 		format, args = r.lastingWords()
 	}

@@ -89,7 +89,7 @@ func twoArmsScreen(t gate.TwoArms, headline string) display.Screen {
 	words := names.Wording(t.Sides)
 	b := briefOf(t)
 	s := newScreen(t, headline, append(words.All(t.Unvaried), b.sentences(words)...))
-	s.Table.Header = estimateHeader(words, boundHeading, "result")
+	s.Table.Header = estimateHeader(words, "result")
 	resultOf, failLabel, passLabel := resultText, "fails if", "passes if"
 	if t.Sides.Named() {
 		s.Chart = sidesChart(t, b.metrics(), names)
@@ -102,15 +102,15 @@ func twoArmsScreen(t gate.TwoArms, headline string) display.Screen {
 		Header: testHeader("p_less"),
 	}
 	for _, m := range failuresFirst(t.Metrics) {
-		row := estimateRow(names.Of(m.Case), m, boundText(m), resultOf(m))
+		row := estimateRow(names.Of(m.Case), m, resultOf(m))
 		row.Detail = !b.shows(m)
 		s.Table.Rows = append(s.Table.Rows, row)
 		tests.Rows = append(tests.Rows, testRow(names.Of(m.Case), m, m.PLess))
 	}
-	shown := display.Table{Title: "shown, but not judged", Header: estimateHeader(words, intervalHeading, "sd")}
+	shown := display.Table{Title: "shown, but not judged", Header: estimateHeader(words, "sd")}
 	for i := range t.Shown {
 		m := &t.Shown[i]
-		shown.Rows = append(shown.Rows, estimateRow(names.Of(m.Case), m, intervalText(m), percentText(m.SD)))
+		shown.Rows = append(shown.Rows, estimateRow(names.Of(m.Case), m, percentText(m.SD)))
 	}
 	s.Details = []display.Table{scoutTable(t.Verdict, words), tests, shown}
 	s.Closing = waiverRemarks(t.Proposed)
@@ -170,7 +170,7 @@ func manyArmsScreen(a gate.ManyArms, headline string) display.Screen {
 		}
 	}
 	s := newScreen(a, headline, words.All(append(differing, a.Reasons...)))
-	s.Table.Header = estimateHeader(words, boundHeading, "finding")
+	s.Table.Header = estimateHeader(words, "finding")
 	s.Table.Header[1] = "first -> second"
 	tests := display.Table{
 		Title: fmt.Sprintf("tests: p_worse and p_better are corrected for %d tests, which share the level %.3g",
@@ -186,7 +186,7 @@ func manyArmsScreen(a gate.ManyArms, headline string) display.Screen {
 			m := &c.Metrics[k]
 			name := arms + names.Of(m.Result.Case)
 			metrics = append(metrics, m.Result)
-			s.Table.Rows = append(s.Table.Rows, estimateRow(name, &m.Result, boundText(&m.Result), m.Finding.String()))
+			s.Table.Rows = append(s.Table.Rows, estimateRow(name, &m.Result, m.Finding.String()))
 			tests.Rows = append(tests.Rows, testRow(name, &m.Result, m.PBetter))
 		}
 		seen = append(seen, seenRemarks(arms, &c.Verdict, words)...)

@@ -57,7 +57,7 @@ func (b brief) furtherRemarks(words verdict.Wording) (remarks []display.Remark) 
 // shows reports whether m is the main figure, has changed significantly, or has passed only by a waiver or between its margins.
 func (b brief) shows(m *verdict.MetricResult) bool {
 	tolerated := m.Outcome == verdict.Pass && (m.Waived || !m.Scouted && float64(m.Worse) > m.FailMargin)
-	return b.whole || m.Metric == b.Main || m.Change().Significant || tolerated && b.Outcome != verdict.Fail
+	return b.whole || m.Metric == b.Main || m.ExceedsMargin() || tolerated && b.Outcome != verdict.Fail
 }
 
 // metrics returns those that it shows.

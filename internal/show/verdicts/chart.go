@@ -101,7 +101,7 @@ func chartedMetrics(all []verdict.MetricResult) (metrics []verdict.MetricResult,
 
 // withInterval returns a copy of metrics without those that have too few measurements for an interval.
 func withInterval(metrics []verdict.MetricResult) []verdict.MetricResult {
-	return slices.DeleteFunc(slices.Clone(metrics), func(m verdict.MetricResult) bool { return math.IsNaN(float64(m.Low)) })
+	return slices.DeleteFunc(slices.Clone(metrics), func(m verdict.MetricResult) bool { return !m.HasInterval() })
 }
 
 // axisHeading says what the two halves of the axis mean.

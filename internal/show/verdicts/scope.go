@@ -36,7 +36,7 @@ func Scope(t gate.TwoArms) []display.Remark {
 	if passed {
 		remarks = slices.Concat(
 			listRemark("proved", phrase.Count(len(phrase.Distinct(cases)), "case")+onCPUs(v.ServerCPUs)+": ", v.Covered, true),
-			listRemark("at worst", "", worstBounds(proved), !briefOf(t).whole))
+			listRemark("changes", "", worstChanges(proved), !briefOf(t).whole))
 	}
 	return slices.Concat(remarks, listRemark("guards", "pass if less than doubled: ", guards, passed), scoutRemarks(v, phrase.Distinct(watched)),
 		listRemark("reported", "by the servers themselves: ", reported(v), true), listRemark("not judged", "most pairs lack ", unwatched(v), passed))
@@ -116,24 +116,21 @@ func listRemark(label, lead string, items []string, matters bool) []display.Rema
 	return []display.Remark{{Label: label, Text: lead + strings.Join(items, ", "), Detail: !matters}}
 }
 
-// worstBounds returns for each metric the bound that holds in all its cases, as "p50 +6.1 %".
-func worstBounds(results []verdict.MetricResult) (bounds []string) {
-	var metrics []runrecord.Metric
-	worst := map[string]verdict.Number{} // by label, which the two delivered rates share
-	for i := range results {
-		m := &results[i]
-		bound, known := worst[m.Metric.Label()]
-		if !known {
-			metrics, bound = append(metrics, m.Metric), m.AtMost
-		}
-		worst[m.Metric.Label()] = max(bound, m.AtMost)
-	}
+// worstChanges returns for each metric the change in the case whose interval reaches furthest to the worse, as "p50 +2.0 % [-1.3, +6.1]".
+func worstChanges(results []verdict.MetricResult) []string {
 	order := runrecord.Metrics()
-	slices.SortStableFunc(metrics, func(a, b runrecord.Metric) int {
-		return slices.Index(order, a.Plain()) - slices.Index(order, b.Plain())
+	slices.SortStableFunc(results, func(a, b verdict.MetricResult) int {
+		return slices.Index(order, a.Metric.Plain()) - slices.Index(order, b.Metric.Plain())
 	})
-	for _, m := range metrics {
-		bounds = append(bounds, m.Label()+" "+worseText(m, float64(worst[m.Label()])))
+	var labels []string
+	worst := map[string]*verdict.MetricResult{} // by label, which the two delivered rates share
+	for i := range results {
+		m, label := &results[i], results[i].Metric.Label()
+		if labels = append(labels, label); worst[label] == nil || m.AtWorst() > worst[label].AtWorst() {
+			worst[label] = m
+		}
 	}
-	return bounds
+	return phrase.Each(phrase.Distinct(labels), func(label string) string {
+		return label + " " + worst[label].Change().Percent() + " " + intervalText(worst[label])
+	})
 }

@@ -64,11 +64,11 @@ func longRemark(s *verdict.Scout, matters bool) display.Remark {
 
 // scoutTable has the figures of the scouts that have raised no suspicion.
 func scoutTable(v *verdict.Verdict, words verdict.Wording) display.Table {
-	t := display.Table{Title: "scouted, but not proved", Header: estimateHeader(words, intervalHeading, "result")}
+	t := display.Table{Title: "scouted, but not proved", Header: estimateHeader(words, "result")}
 	for _, s := range v.Scouts {
 		for i := range s.Metrics {
 			m := &s.Metrics[i]
-			t.Rows = append(t.Rows, estimateRow(s.Name, m, intervalText(m), scoutedText))
+			t.Rows = append(t.Rows, estimateRow(s.Name, m, scoutedText))
 		}
 	}
 	return t

@@ -32,7 +32,7 @@ func TestScoutedIsNotProved(t *testing.T) {
 	}}
 	want := []display.Remark{
 		{Label: "proved", Text: "1 case: latency"},
-		{Label: "at worst", Text: "p50 +4.0 %"},
+		{Label: "changes", Text: "p50 0.0 % [-3.0, +3.0]"},
 		{Label: "scouted", Text: "not proved, but no sign of a regression: wide, p99 of fanout=1"},
 		{Label: "left out", Text: "large"},
 		{Label: "not seen", Text: "p50 of wide"},

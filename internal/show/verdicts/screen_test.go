@@ -81,9 +81,9 @@ func TestBriefVerdicts(t *testing.T) {
 		rows, says []string
 	}{
 		{"pass", func(r *gate.TwoArms) {
-			r.Metrics[5].Guard, r.Metrics[5].AtMost, r.Seen = true, 0.9, about("", slowTrials)
+			r.Metrics[5].Guard, r.Metrics[5].High, r.Seen = true, 1.9, about("", slowTrials)
 		}, []string{"better"}, []string{
-			"significantly better in 1 metric", "4 cases: latency, throughput", "p99 -8.0 %", "delivered -4.8 %", slowTrials,
+			"significantly better in 1 metric", "4 cases: latency, throughput", "-12.0 % [-14.6, -9.4]", "delivered -1.0 %", "-4.0, +2.0", slowTrials,
 			"p99 of payload=256 fanout=10", "5ms holds in 1 case: 2000 us",
 		}},
 		{"inconclusive", func(r *gate.TwoArms) { undecided(r.Verdict) }, nil, []string{"and 13 more undecided", slowTrials}},
@@ -119,7 +119,7 @@ func TestBriefVerdicts(t *testing.T) {
 
 // resultsIn returns the last column of the rows of a verdict.
 func resultsIn(text string) (results []string) {
-	for _, row := range regexp.MustCompile(`(?m)(?:above|below) .*  (\w[\w ]+)$`).FindAllStringSubmatch(text, -1) {
+	for _, row := range regexp.MustCompile(`(?m)^(?:.*\] +\d+ +)(pass|better|FAIL|undecided|guard holds)$`).FindAllStringSubmatch(text, -1) {
 		results = append(results, row[1])
 	}
 	return results
@@ -134,8 +134,8 @@ func TestBoundHoldsItsEstimate(t *testing.T) {
 		})
 		v := verdict.Gate(verdict.Spec{}, g.Cases)
 		m := v.Metrics[slices.IndexFunc(v.Metrics, func(m verdict.MetricResult) bool { return m.Metric != m.Metric.Plain() })]
-		if m.Above > m.Ratio || m.Outcome == verdict.Pass && float64(m.AtMost) > m.PassMargin {
-			t.Errorf("%s: %s, shown to be %s", m.Outcome, &m, m.BoundText())
+		if m.Low > m.Ratio || m.High < m.Ratio || m.Outcome == verdict.Pass && m.AtWorst() > m.PassMargin {
+			t.Errorf("%s: %s", m.Outcome, &m)
 		}
 	}
 }
@@ -225,7 +225,7 @@ func TestOneFigureForOneEffect(t *testing.T) {
 	}
 	wantFit(t, verdicts.Of(result).Screen.Text(true)+why.String())
 	for _, text := range []string{verdicts.Of(result).Screen.Text(false), verdicts.Of(result).Screen.Text(true), why.String(), md.String()} {
-		if !strings.Contains(text, "delivered is 68.6 % lower (at least ") || regexp.MustCompile(`218(\.\d)? %|% worse`).MatchString(text) {
+		if !strings.Contains(text, "delivered is 68.6 % lower [") || regexp.MustCompile(`218(\.\d)? %|% worse`).MatchString(text) {
 			t.Errorf("want the rate as 68.6 %% lower, and in no other way:\n%s", text)
 		}
 	}
@@ -244,20 +244,16 @@ func TestMarkdownEndsWithItsRemarksOnce(t *testing.T) {
 	}
 }
 
-// Four pairs have a range, but no 95 % interval.
+// Three pairs have a range, but no interval.
 func TestScreenHasNoIntervalOfTooFewPairs(t *testing.T) {
-	v := passOf([]string{"payload=256"})
-	for i := range v.Metrics {
-		v.Metrics[i].N, v.Metrics[i].Coverage = 4, 0.875
-	}
-	v.Shown = v.Metrics
+	v := new(verdict.Gate(verdict.Spec{}, pairtest.Shifted(3, 0, pairtest.LatencyCase).Cases))
 	if text := verdicts.Of(gate.TwoArms{Verdict: v}).Screen.Text(true); strings.Contains(text, "  [") || !strings.Contains(text, "too few pairs") {
 		t.Errorf("the verdict:\n%s", text)
 	}
 }
 
-// tableRow matches a change with its bound or its interval.
-var tableRow = regexp.MustCompile(` %  (above|below|\[)`)
+// tableRow matches a change with its interval.
+var tableRow = regexp.MustCompile(` % +\[`)
 
 func TestRowsPrintTheBoundThatDecided(t *testing.T) {
 	noisyLongSlices := pairtest.Shifted(6, 0, pairtest.ThroughputCase).Each(func(i int, p *pairing.Pair) {
@@ -277,7 +273,8 @@ func TestRowsPrintTheBoundThatDecided(t *testing.T) {
 	} {
 		v := verdict.Gate(verdict.Spec{}, tt.g.Cases)
 		text := verdicts.Of(gate.TwoArms{Verdict: &v}).Screen.Text(false)
-		row := regexp.MustCompile(tt.metric + ` .* ` + tt.side + ` (\S+) % +\d+ +` + tt.result).FindStringSubmatch(text)
+		interval := map[string]string{"above": `\[(\S+), \S+\]`, "below": `\[\S+, (\S+)\]`}[tt.side]
+		row := regexp.MustCompile(tt.metric + ` .* ` + interval + ` +\d+ +` + tt.result).FindStringSubmatch(text)
 		if row == nil {
 			t.Errorf("no row has %s, %s and %s:\n%s", tt.metric, tt.side, tt.result, text)
 		} else if bound, err := strconv.ParseFloat(row[1], 64); err != nil || bound < tt.from || bound > tt.to {

@@ -53,7 +53,7 @@ func findingsText(t gate.TwoArms) string {
 		m := &t.Metrics[i]
 		n := tallies[m.Metric.Label()]
 		n.cases++
-		switch m.Change().Direction() {
+		switch m.BeyondMargin() {
 		case contrast.Better:
 			n.better++
 		case contrast.Worse:
@@ -91,7 +91,7 @@ func findingsText(t gate.TwoArms) string {
 
 // serverResultText is resultText without the words of a gate.
 func serverResultText(m *verdict.MetricResult) string {
-	switch direction := m.Change().Direction(); {
+	switch direction := m.BeyondMargin(); {
 	case direction != contrast.Unclear:
 		return string(direction)
 	case m.Outcome == verdict.Pass && !m.Waived && !m.Scouted:

@@ -125,16 +125,16 @@ func commitTables(w gate.Sweep, words verdict.Wording) (tables []display.Table) 
 			shown = append(shown, ranked[i])
 			ranked = slices.Delete(ranked, i, i+1)
 		}
-		title := "each commit against base, with its 95 % interval"
-		if total := &shown[0].Total().Result; !(total.Coverage >= 0.95) {
-			title = "each commit against base; too few rounds for a 95 % interval"
+		title := "each commit against base, with its interval"
+		if total := &shown[0].Total().Result; !total.HasInterval() {
+			title = "each commit against base; too few rounds for an interval"
 		}
 		t := display.Table{Title: words.Of(verdict.Reason{Case: caseName}.Saying("%s", title)), Key: "commit"}
 		for i := range shown[0].Points {
 			row := display.Row{Case: phrase.Cut(w.Range.Title(shown[0].Points[i].To), titleWidth)}
 			for k := range shown {
 				r := &shown[k].Points[i].Result
-				row.Columns = append(row.Columns, r.Change().Percent(), r.Change().Interval())
+				row.Columns = append(row.Columns, r.Change().Percent(), intervalText(r))
 			}
 			row.Columns = append(row.Columns, strconv.Itoa(shown[0].Points[i].Result.N))
 			t.Rows = append(t.Rows, row)

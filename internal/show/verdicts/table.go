@@ -1,7 +1,6 @@
 package verdicts
 
 import (
-	"cmp"
 	"strconv"
 
 	"felix/internal/judge/contrast"
@@ -14,34 +13,28 @@ import (
 	"felix/internal/small/phrase"
 )
 
-// A judged row has the bound that decided it. Any other has the interval of its estimate, which decides nothing.
-const (
-	boundHeading    = "shown to be"
-	intervalHeading = "95 % interval"
-	tooFewPairs     = "too few pairs"
-)
+const tooFewPairs = "too few pairs"
 
 // estimateHeader names the columns of estimateRow.
-func estimateHeader(words verdict.Wording, certainty, last string) []string {
+func estimateHeader(words verdict.Wording, last string) []string {
 	sides := words.Name(verdict.BaseSide) + " -> " + words.Name(verdict.HeadSide)
-	return []string{"metric", sides, "change", certainty, "n", last}
+	return []string{"metric", sides, "change", "interval", "n", last}
 }
 
-func estimateRow(name string, m *verdict.MetricResult, certainty, last string) display.Row {
+func estimateRow(name string, m *verdict.MetricResult, last string) display.Row {
 	change := m.Change()
-	columns := []string{m.Metric.Label(), change.Values(), change.Percent(), certainty, strconv.Itoa(m.N), last}
+	columns := []string{m.Metric.Label(), change.Values(), change.Percent(), intervalText(m), strconv.Itoa(m.N), last}
 	return display.Row{Case: name, Columns: columns, Weight: gate.Importance(m)}
 }
 
-func boundText(m *verdict.MetricResult) string {
-	return cmp.Or(m.BoundText(), phrase.Either(m.Outcome == verdict.CannotJudge, phrase.NotAvailable, tooFewPairs))
-}
-
 func intervalText(m *verdict.MetricResult) string {
-	if m.N == 1 || m.Coverage > 0 && m.Coverage < stat.Confidence {
-		return tooFewPairs
+	switch withdrawn := m.Outcome == verdict.CannotJudge && m.N >= stat.FewestPairs; {
+	case m.HasInterval():
+		return m.Change().Interval()
+	case withdrawn:
+		return phrase.NotAvailable
 	}
-	return m.Change().Interval()
+	return tooFewPairs
 }
 
 // failuresFirst orders the rows of a verdict: those that have failed come first.
@@ -68,7 +61,7 @@ func resultText(m *verdict.MetricResult) string {
 		return "FAIL"
 	case m.Outcome != verdict.Pass:
 		return "undecided"
-	case m.Change().Direction() == contrast.Better:
+	case m.Improved:
 		return string(contrast.Better)
 	case m.Waived:
 		return "waived"

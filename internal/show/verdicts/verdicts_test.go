@@ -34,13 +34,8 @@ func metric(caseName string, m runrecord.Metric, unit string, base, ratio float6
 		worse = 1/ratio - 1
 	}
 	r := verdict.MetricResult{
-		Case: caseName, Metric: m, Unit: unit, N: 20, BaseMedian: n(base), HeadMedian: n(base * ratio), Ratio: n(ratio), Low: n(ratio * 0.97), High: n(ratio * 1.03), Coverage: 0.95,
-		Worse: n(worse), AtMost: n(worse + 0.04), SD: 0.04, MDE: 0.11, FailMargin: 0.05, PassMargin: 0.1, PWorse: 0.0004, PWorseRaw: 0.0001, PLess: 0.2, Outcome: o,
-	}
-	if (o == verdict.Fail) == m.HigherIsBetter() {
-		r.Below = n(ratio * 1.04)
-	} else {
-		r.Above = n(ratio * 0.96)
+		Case: caseName, Metric: m, Unit: unit, N: 20, BaseMedian: n(base), HeadMedian: n(base * ratio), Ratio: n(ratio), Low: n(ratio * 0.97), High: n(ratio * 1.03),
+		Worse: n(worse), SD: 0.04, MDE: 0.11, FailMargin: 0.05, PassMargin: 0.1, PWorse: 0.0004, PWorseRaw: 0.0001, PLess: 0.2, Outcome: o,
 	}
 	return r
 }
@@ -51,12 +46,12 @@ func TestGoldenTables(t *testing.T) {
 	nan := verdict.Number(math.NaN())
 	odd := metric("payload=0 batch=1", runrecord.P50, "ns", 0, 1, verdict.Inconclusive)
 	odd.Ratio, odd.Low, odd.High, odd.SD, odd.MDE, odd.PWorse, odd.PLess, odd.N = nan, nan, nan, nan, nan, nan, nan, 0
-	odd.Worse, odd.HeadMedian, odd.Below = nan, nan, nan
+	odd.Worse, odd.HeadMedian = nan, nan
 	one := metric("payload=256 batch=1", runrecord.P99, "ns", 9e5, 1.02, verdict.Pass)
-	one.N, one.SD, one.Low, one.High, one.Waived = 1, nan, one.Ratio, one.Ratio, true
+	one.N, one.SD, one.Low, one.High, one.Waived = 1, nan, nan, nan, true
 	two := verdict.Verdict{
 		Outcome: verdict.Fail, Look: 1, Looks: 1, Pairs: 20, Tests: 4, Level: 0.05, Alpha: 0.05, FailMargin: 0.05, PassMargin: 0.1,
-		Reasons: about("payload=4096 batch=64", "%s", "delivered is 20.0 % lower (at least 16.8 %), n=20: significantly more than 4.8 % lower"),
+		Reasons: about("payload=4096 batch=64", "%s", "delivered is 20.0 % lower [17.6, 22.4], n=20: significantly more than 4.8 % lower"),
 		Notes:   about("", "not judged: case \"payload=1024\" only in base (allowed by allow_missing)"),
 		Metrics: []verdict.MetricResult{
 			metric("payload=4096 batch=64", runrecord.DeliveredBytesPerSec, "B/s", 250e6, 0.8, verdict.Fail),
@@ -119,13 +114,13 @@ func TestTexts(t *testing.T) {
 		t.Fatal(err)
 	}
 	v := verdict.Verdict{Outcome: verdict.Inconclusive, Look: 1, Looks: 1, Pairs: 20, Tests: 2, Level: 0.05, Reasons: about("", "a|b <c>"), Notes: about("", "a note")}
-	m := verdict.MetricResult{Case: "payload=256", Metric: runrecord.P50, Unit: "ns", N: 20, BaseMedian: 150e3, HeadMedian: 165e3, Ratio: 1.1, Low: 1.05, High: 1.15, Below: 1.15,
+	m := verdict.MetricResult{Case: "payload=256", Metric: runrecord.P50, Unit: "ns", N: 20, BaseMedian: 150e3, HeadMedian: 165e3, Ratio: 1.1, Low: 1.05, High: 1.15,
 		Worse: 0.1, SD: 0.05, MDE: 0.12, PWorse: 0.03, PLess: unknown, Outcome: verdict.Inconclusive}
 	v.Metrics = append(v.Metrics, m)
 	v.Shown = append(v.Shown, verdict.MetricResult{Case: "c", Metric: runrecord.MaxLatency, Unit: "ns", BaseMedian: unknown, HeadMedian: unknown, Ratio: unknown, Low: unknown, High: unknown, Worse: unknown, SD: unknown})
 	var text, md bytes.Buffer
 	text.WriteString(verdicts.Of(gate.TwoArms{Verdict: &v}).Screen.Text(true))
-	for _, want := range []string{"INCONCLUSIVE after 20 pairs (exit code 3)", "  - a|b <c>", "150.0 -> 165.0 us", "+10.0 %", "below +15.0 %", "5.0 %", "n/a", "note       a note"} {
+	for _, want := range []string{"INCONCLUSIVE after 20 pairs (exit code 3)", "  - a|b <c>", "150.0 -> 165.0 us", "+10.0 %", "[+5.0, +15.0]", "5.0 %", "n/a", "note       a note"} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("no %q in:\n%s", want, text.String())
 		}

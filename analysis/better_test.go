@@ -16,8 +16,9 @@ func TestDifferenceAndMarginHaveTheirOwnWords(t *testing.T) {
 	saysBetter := regexp.MustCompile(`\d +better\b|is better than`)
 	for worse, exceeds := range map[float64]bool{-0.02: false, -0.40: true} {
 		dir := writePairs(t, t.TempDir(), worse, nil).Dir
-		if text, _ := printed(t, exitOK, "gate", dir); saysBetter.MatchString(text) != exceeds {
-			t.Errorf("gate of %v: want better: %t\n%s", worse, exceeds, text)
+		if text, _ := printed(t, exitOK, "gate", dir); !strings.Contains(text, "better p50 is ") ||
+			strings.Contains(text, "better by more than the margin") != exceeds {
+			t.Errorf("gate of %v: want better, and beyond the margin: %t\n%s", worse, exceeds, text)
 		}
 		text, _ := printed(t, exitOK, "compare", "-v", "--by", "arm", dir)
 		if !saysBetter.MatchString(text) || strings.Contains(text, "but not shown to exceed the gate's margin") == exceeds {

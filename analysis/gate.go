@@ -148,7 +148,7 @@ func writeAnnotations(w io.Writer, r gate.Result, report verdicts.Report) error 
 	title := titleEscaper.Replace("felix gate: " + report.Headline)
 	messages := report.Screen.Reasons
 	if t, ok := gate.BaseAndHead(r); ok && len(messages) > 0 {
-		for _, remark := range slices.Concat(report.Screen.Answer, verdicts.Scope(t), report.Screen.Closing) {
+		for _, remark := range slices.Concat(report.Screen.Answer, report.Screen.Findings, verdicts.Scope(t), report.Screen.Closing) {
 			if !remark.Detail && !remark.Command {
 				messages[0] += "\n" + strings.TrimPrefix(remark.Label+": ", ": ") + remark.Text
 			}

@@ -86,7 +86,7 @@ func TestChartOfRatios(t *testing.T) {
 	text := textOf(pictures["comparison.svg"])
 	want := strings.Join([]string{
 		`Against nats, felix is worse in 15 and better in 4 of 20 figures`,
-		`nats is better\nfelix is better\ndelivered \(higher is better\)\nload=saturate`,
+		`felix is better\nnats is better\ndelivered \(higher is better\)\nload=saturate`,
 		`\npayload=64 batch=1 fanout=1\n[^\n]* MB/s\n[23]\.\d+ \[[^\n]*\]  n=7\nbetter`,
 		`\npayload=64 batch=1 fanout=10\n`,
 		`\npayload=4096 batch=64 fanout=10\n[^\n]*\nn/a  n=0\nno valid trial`,
@@ -102,8 +102,9 @@ func TestChartOfRatios(t *testing.T) {
 	}
 
 	_, pictures = drawn(t, out, "charts", writeMap(t, 15, func(c *workload.Case) { c.Topology = workload.TopologyInprocess }), "--out", out, "--run", "none")
-	if text := textOf(pictures["comparison.svg"]); !strings.Contains(text, "topology=split / topology=inprocess (ratio, log scale)") {
-		t.Errorf("the arms are not named by their setting:\n%s", text)
+	if text := textOf(pictures["comparison.svg"]); !strings.Contains(text, "head / base, inverted for rates") ||
+		!strings.Contains(text, "base is topology=inprocess") {
+		t.Errorf("the arms are not called base and head, or their setting is missing:\n%s", text)
 	}
 }
 

@@ -17,8 +17,8 @@ import (
 )
 
 // Forest is a forest plot that compares two systems, builds or settings, called base and head. Each row shows
-// the ratio head / base of one metric in one benchmark case, with its confidence interval. Each run of rows with one metric has a
-// heading:
+// the ratio head / base of one metric in one benchmark case, with its confidence interval. The axis is mirrored for a metric in
+// which higher is better, so that better is always on the left. Each run of rows with one metric has a heading:
 //
 //	         p99  head is better | base is better
 //	 payload=256                 |  ---o---        1.150 [1.110, 1.190]  n=20
@@ -71,8 +71,19 @@ func (r ForestRow) hasRatio() bool { return r.Ratio > 0 && !math.IsInf(r.Ratio, 
 
 func (r ForestRow) hasInterval() bool { return !math.IsNaN(r.Low) && !math.IsNaN(r.High) }
 
+// onAxis returns the row with the values at which it is drawn.
+func (r ForestRow) onAxis() ForestRow {
+	if r.HigherIsBetter {
+		r.Ratio, r.Low, r.High = 1/r.Ratio, 1/r.High, 1/r.Low
+	}
+	return r
+}
+
 // values returns the row's values on the x axis: the ratio and both ends of its interval.
-func (r ForestRow) values() []float64 { return []float64{r.Ratio, r.Low, r.High} }
+func (r ForestRow) values() []float64 {
+	r = r.onAxis()
+	return []float64{r.Ratio, r.Low, r.High}
+}
 
 // frame implements Figure.
 func (f *Forest) frame(width vg.Length) (frame, string) {
@@ -143,6 +154,9 @@ func (f *Forest) footnotes() []string {
 		first += fmt.Sprintf(" %s: %s.", capitalised(f.Base), f.BaseSource)
 	}
 	notes := []string{first}
+	if slices.ContainsFunc(f.rowsWithRatio(), func(r ForestRow) bool { return r.HigherIsBetter }) {
+		notes = append(notes, fmt.Sprintf("The numbers are %s / %s. A rate is drawn at the inverse, so that better is always on the left.", f.Head, f.Base))
+	}
 	if f.mixesLatenciesWithRates() {
 		notes = append(notes, "The times are latencies of single messages. The rates come from other cases.")
 	}
@@ -164,24 +178,25 @@ func (f *Forest) sampleSize() string {
 	return fmt.Sprintf("n = %d to %d per row", minN, maxN)
 }
 
-// scale returns the scale of the x axis, which covers all ratios and intervals, within limits.
+// scale returns the scale of the x axis, which covers every finding, and the other ratios and intervals within limits.
 func (f *Forest) scale() scale {
 	const (
 		alwaysShown  = 0.85 // this ratio and its inverse, so that small differences look small
-		maxRatio     = 10.0 // ratios above this or below its inverse are clipped
+		maxRatio     = 10.0 // a row without a finding is clipped above this and below its inverse
 		paddingShare = 0.04 // of the logarithmic range, added at each end
 	)
 	low, high := alwaysShown, 1/alwaysShown
 	for _, r := range f.rowsWithRatio() {
 		for _, v := range r.values() {
-			if v > 0 && !math.IsInf(v, 0) {
-				low = min(low, v)
-				high = max(high, v)
+			if !(v > 0) || math.IsInf(v, 0) {
+				continue
 			}
+			if !r.Worse && !r.Better {
+				v = min(max(v, 1/maxRatio), maxRatio)
+			}
+			low, high = min(low, v), max(high, v)
 		}
 	}
-	low = max(low, 1/maxRatio)
-	high = min(high, maxRatio)
 	padding := math.Pow(high/low, paddingShare)
 	return scale{low: low / padding, high: high * padding, to: 1, log: true}
 }
@@ -207,15 +222,15 @@ func (f *Forest) draw(c draw.Canvas, rows rowLayout) {
 		for i, r := range f.withHeadings() {
 			top, mid, bottom := rows.span(dataArea, i)
 			dataArea.StrokeLine2(noDifferenceLine, noDifference, top, noDifference, bottom)
-			r.draw(dataArea, x, mid)
+			r.onAxis().draw(dataArea, x, mid)
 			if r.heading && r.Metric != NoResult {
-				f.writeSides(dataArea, r.HigherIsBetter, noDifference, mid)
+				f.writeSides(dataArea, noDifference, mid)
 			}
 			rows.write(dataArea, i)
 		}
 	}
 	p := axes()
-	p.X.Label.Text = fmt.Sprintf("%s / %s (ratio, log scale)", f.Head, f.Base)
+	p.X.Label.Text = f.axisLabel()
 	p.X.Tick.Marker = plot.ConstantTicks(x.ticks(ratioTick, maxRowLabels))
 	p.Y.Width = 0 // the labels of the rows replace the y axis
 	p.Y.Tick.Length = 0
@@ -223,15 +238,23 @@ func (f *Forest) draw(c draw.Canvas, rows rowLayout) {
 	p.Draw(draw.Crop(c, rows.left, -rows.right, 0, 0))
 }
 
+func (f *Forest) axisLabel() string {
+	rows := f.rowsWithRatio()
+	switch {
+	case !slices.ContainsFunc(rows, func(r ForestRow) bool { return r.HigherIsBetter }):
+		return fmt.Sprintf("%s / %s (ratio, log scale)", f.Head, f.Base)
+	case !slices.ContainsFunc(rows, func(r ForestRow) bool { return !r.HigherIsBetter }):
+		return fmt.Sprintf("%s / %s (ratio, log scale)", f.Base, f.Head)
+	}
+	return fmt.Sprintf("%s / %s, inverted for rates (log scale)", f.Head, f.Base)
+}
+
 // NoResult is the Metric of the rows for cases that could not be compared at all.
 const NoResult = "no result"
 
 // writeSides says on each side of the line at x who is better there, if there is room for it.
-func (f *Forest) writeSides(c draw.Canvas, higherIsBetter bool, x, y vg.Length) {
+func (f *Forest) writeSides(c draw.Canvas, x, y vg.Length) {
 	below, above := f.Head+" is better", f.Base+" is better"
-	if higherIsBetter {
-		below, above = above, below
-	}
 	y -= boldStyle.lineHeight() / 4
 	if x-sideGap-boldStyle.width(below) >= c.Min.X {
 		boldStyle.draw(c, x-sideGap, y, right, below)

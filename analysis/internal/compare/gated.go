@@ -92,7 +92,7 @@ func (r *Row) takeFromGate(g *gateTests) {
 func (r *Row) exceedsMargin() bool { return r.ofGate != nil && r.ofGate.ExceedsMargin() }
 
 // hasMargin reports whether a gate has tested the figure against a margin.
-func (r *Row) hasMargin() bool { return r.ofGate != nil && r.ofGate.FailMargin > 0 }
+func (r *Row) hasMargin() bool { return r.ofGate != nil && r.ofGate.IsJudged() }
 
 // withGateFindings adds a row for each further metric that exceeds a gate's margin, such as the server's CPU time. Without it,
 // a comparison could show no difference between arms that the gate has failed.

@@ -55,7 +55,7 @@ func TestVastBoundsAreNoFigures(t *testing.T) {
 	}
 	rows := []compare.Row{row(runrecord.P50, 1.4), row(runrecord.P99, 11073)}
 	c := compare.Comparison{Base: side("a"), Head: side("b"), Factor: compare.ArmFactor, Rows: rows}
-	for verbose, want := range map[bool]string{false: "2 figures, at worst p50 +40.0 %; cannot tell for 1 of them (p99)", true: "cannot tell  "} {
+	for verbose, want := range map[bool]string{false: "2 figures, most in doubt p50 0.0 % [-10.0, +40.0]; cannot tell for 1 of them (p99)", true: "cannot tell  "} {
 		var text strings.Builder
 		if err := (&compare.Report{Comparisons: []*compare.Comparison{&c}, Verbose: verbose}).WriteText(&text); err != nil {
 			t.Fatal(err)

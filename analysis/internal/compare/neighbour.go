@@ -17,9 +17,14 @@ func (r *Row) allowForNeighbour() {
 
 func (r *Row) neighbourExplains() bool {
 	const leastExcess = 1.0 / 3 // fewer such trials only add to the scatter
-	excess := contaminatedShare(r.Head.MeasuredCase) - contaminatedShare(r.Base.MeasuredCase)
+	excess := r.neighbourExcess()
 	headIsWorse := (r.Centre() > 0) != r.Metric.HigherIsBetter()
 	return !r.Counted && math.Abs(excess) > leastExcess && headIsWorse == (excess > 0)
+}
+
+// neighbourExcess is positive if head had the busier machine.
+func (r *Row) neighbourExcess() float64 {
+	return contaminatedShare(r.Head.MeasuredCase) - contaminatedShare(r.Base.MeasuredCase)
 }
 
 // contaminatedShare returns the share of the trials in which other programs took much of the machine.
@@ -32,9 +37,14 @@ func contaminatedShare(c *bycase.MeasuredCase) (share float64) {
 	return share
 }
 
-// noteNeighbour adds to the differences of two sessions that one of them had a busy neighbour.
+// noteNeighbour adds to the differences of two sessions which of them had a busy neighbour.
 func (c *Comparison) noteNeighbour() {
-	if c.countRows(func(r *Row) bool { return r.judged() && r.neighbourExplains() }) > 0 {
-		c.Differences = append(c.Differences, "other programs kept the machine busier in one session: that can explain its worse times and rates")
+	base, head := c.Names()
+	for side, name := range []string{base, head} {
+		if c.countRows(func(r *Row) bool {
+			return r.judged() && r.neighbourExplains() && (r.neighbourExcess() > 0) == (side == 1)
+		}) > 0 {
+			c.Differences = append(c.Differences, "other programs kept the machine busier for "+name+": that can explain its worse times and rates")
+		}
 	}
 }

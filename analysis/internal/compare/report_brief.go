@@ -112,7 +112,7 @@ func (c *Comparison) unclearRemark() []display.Remark {
 	}
 	text := phrase.Count(len(rows), "figure")
 	if len(bounded) > 0 {
-		text += ", at worst " + worstBounds(bounded)
+		text += phrase.Either(len(rows) > 1, ", most in doubt ", ": ") + worstChanges(bounded)
 	}
 	if len(unbounded) > 0 {
 		text += fmt.Sprintf("; %s for %d of them (%s)", contrast.CannotTell, len(unbounded), strings.Join(phrase.Distinct(unbounded), ", "))
@@ -121,13 +121,13 @@ func (c *Comparison) unclearRemark() []display.Remark {
 	return []display.Remark{{Label: string(contrast.Unclear), Text: fmt.Sprintf("%s; n=%d", text, fewest.trials())}}
 }
 
-// worstBounds gives the worst bound of each main metric, and the worst of the others.
-func worstBounds(rows []*Row) string {
+// worstChanges gives the change whose interval reaches furthest to the worse, of each main metric and of the others.
+func worstChanges(rows []*Row) string {
 	slices.SortStableFunc(rows, func(a, b *Row) int { return cmp.Compare(b.end(contrast.Worse).Size(), a.end(contrast.Worse).Size()) })
 	var labels, bounds []string
 	var ofOthers string
 	for _, r := range rows {
-		switch bound := r.end(contrast.Worse).Percent(); {
+		switch bound := r.Percent() + " " + r.Interval(); {
 		case r.Main && !slices.Contains(labels, r.Label):
 			labels, bounds = append(labels, r.Label), append(bounds, r.Label+" "+bound)
 		case !r.Main && ofOthers == "":
@@ -136,9 +136,6 @@ func worstBounds(rows []*Row) string {
 	}
 	if ofOthers != "" {
 		bounds = append(bounds, ofOthers)
-	}
-	if len(rows) > len(bounds) {
-		bounds = append(bounds, "the others less")
 	}
 	return strings.Join(bounds, ", ")
 }

@@ -12,6 +12,7 @@ import (
 	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/phrase"
 )
 
 // Row compares one metric of one cell.
@@ -166,7 +167,7 @@ func (r *Row) setFinding(whyNotJudged string) {
 // Change returns what the row has found.
 func (r *Row) Change() contrast.Change {
 	c := r.Comparison.Change
-	c.Base, c.Head, c.Unit = r.Base.median, r.Head.median, r.unit()
+	c.Base, c.Head, c.Unit = r.Base.median, r.Head.median, phrase.Either(r.ofRatios, r.unit(), r.Metric.UnitForPeople())
 	c.HigherIsBetter, c.Significant = r.Metric.HigherIsBetter(), r.Finding == contrast.Worse || r.Finding == contrast.Better
 	return c
 }

@@ -46,8 +46,8 @@ func forestOf(c compare.Comparison, rows []compare.Row) *chart.Forest {
 		HasRates:   slices.ContainsFunc(rows, func(r compare.Row) bool { return r.Main && r.Head.MainIsRate }),
 	}
 	if base, head := armNames(&c); base != head && !c.Sides.Named() {
-		plot.Caption += fmt.Sprintf(" %s is %s, %s is %s.", c.Base.Label, base, c.Head.Label, head)
-		c.Base.Label, c.Head.Label = base, head
+		baseArm, headArm := c.Arms()
+		plot.Caption += fmt.Sprintf(" Here %s is %s, and %s is %s.", baseArm, base, headArm, head)
 	}
 	c.Rows = rows
 	plot.Title = c.Headline(c.Conclusion())

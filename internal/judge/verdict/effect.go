@@ -23,7 +23,7 @@ func RatioOf(m runrecord.Metric, worse float64) float64 {
 // Change returns what r has found.
 func (r *MetricResult) Change() contrast.Change {
 	c := contrast.Within(r.Ratio, r.Low, r.High)
-	c.Base, c.Head, c.Unit = float64(r.BaseMedian), float64(r.HeadMedian), r.Unit
+	c.Base, c.Head, c.Unit = float64(r.BaseMedian), float64(r.HeadMedian), r.Metric.UnitForPeople()
 	c.HigherIsBetter, c.AsMeasured = r.Metric.HigherIsBetter(), r.IsLasting()
 	c.Significant = r.ExceedsMargin() || r.Finding == contrast.Better || r.Finding == contrast.Worse
 	return c
@@ -47,6 +47,9 @@ func (r *MetricResult) BeyondMargin() contrast.Direction {
 	}
 	return r.Change().Direction()
 }
+
+// IsJudged reports whether the figure is tested against margins, and not only shown.
+func (r *MetricResult) IsJudged() bool { return r.FailMargin > 0 }
 
 // HasInterval reports whether the pairs are enough for an interval.
 func (r *MetricResult) HasInterval() bool { return !math.IsNaN(float64(r.Low)) }

@@ -169,6 +169,7 @@ func (v *Verdict) Restate(caseName string, m runrecord.Metric, c estimate.Compar
 	}
 	r := &v.Metrics[i]
 	r.setComparison(c)
+	v.alignTwins()
 	for _, reasons := range [][]Reason{v.Reasons, v.Improvements} {
 		for k, old := range reasons {
 			if old.Case == caseName && old.Metric == m && old.format == r.why(old.Code).format {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -128,5 +129,21 @@ func TestSlowerOrSlowMode(t *testing.T) {
 				t.Errorf("slower in %d, a new slow mode in %d of %d gates; want at least %v and %v to %v of them", slower, mode, gates, tt.slower, tt.mode, tt.most)
 			}
 		})
+	}
+}
+
+// Whenever a gate of equal sides stops, it must seldom call any figure better or worse.
+func TestEqualSidesHaveNoFinding(t *testing.T) {
+	racetest.Only(t, racetest.Simulations)
+	found, n := 0, gates()
+	simulate(func(s verdict.Spec, cases []pairing.PairedCase) verdict.Verdict {
+		v := verdict.Gate(s, cases) // with all pairs, so that the tests have had every chance to err
+		if slices.ContainsFunc(v.Figures(), func(m verdict.MetricResult) bool { return m.Change().Significant }) {
+			found++
+		}
+		return v
+	}, pairtest.World{SD: 0.05}, 7, n)
+	if t.Logf("%d of %d gates have a finding", found, n); found > n/20 {
+		t.Error("want at most 5 %")
 	}
 }

@@ -174,6 +174,34 @@ func (j *judge) setIntervals() {
 			if r.quieter != nil && c.Enough && !c.Significant {
 				c.Low = r.lowByQuieter(c, j.Alpha)
 			}
+			if reach := 1 + r.FailMargin; r.IsJudged() && !r.ExceedsMargin() { // whose test is stricter, and has not ruled the margin out
+				c.Low, c.High = min(c.Low, reach), max(c.High, 1/reach)
+			}
+			r.setComparison(c)
+		}
+	}
+	j.alignTwins()
+}
+
+// Twin returns the judged result of which m is the same change in another unit, as the two delivered rates are, or nil.
+func (v *Verdict) Twin(m *MetricResult) *MetricResult {
+	const rounding = 1e-6
+	for i := range v.Metrics {
+		r := &v.Metrics[i]
+		if r.Case == m.Case && r.Metric != m.Metric && r.Metric.Label() == m.Metric.Label() && math.Abs(float64(r.Ratio/m.Ratio)-1) < rounding {
+			return r
+		}
+	}
+	return nil
+}
+
+// alignTwins gives a figure that is only shown the interval of its Twin.
+func (v *Verdict) alignTwins() {
+	for i := range v.Shown {
+		r := &v.Shown[i]
+		if twin := v.Twin(r); twin != nil {
+			c := twin.comparison
+			c.Base, c.Head = r.comparison.Base, r.comparison.Head
 			r.setComparison(c)
 		}
 	}

@@ -3,6 +3,7 @@ package runrecord
 import (
 	"math"
 	"slices"
+	"strings"
 
 	"felix/internal/plan/workload"
 	"felix/internal/small/optional"
@@ -480,4 +481,12 @@ func (c *Case) Label(m Metric) string {
 		return c.Outcome()
 	}
 	return m.Label()
+}
+
+// UnitForPeople is Unit, but an amount of bytes for each delivery or connection says so.
+func (m Metric) UnitForPeople() string {
+	if info := m.Info(); info.Unit == "B" && strings.HasPrefix(info.Export.Unit, "B/") {
+		return info.Export.Unit
+	}
+	return m.Unit()
 }

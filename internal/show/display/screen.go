@@ -27,6 +27,7 @@ type Screen struct {
 	Chart    []string // optional; lines that must not be wrapped, so it is left out if they are too wide
 	Reasons  []string
 	Answer   []Remark // optional; the cause and the next step. It is never cut, and Chart then follows it
+	Findings []Remark // optional; what is better and what is worse. It is never cut
 	Table    Table
 	Second   Table   // optional; never cut
 	Details  []Table // only if verbose
@@ -121,9 +122,9 @@ func (s Screen) lines(p portion, allRows int) []string {
 		reasons = append(reasons, wrap("  - ", reason)...)
 	}
 	if len(s.Answer) > 0 {
-		lines = slices.Concat(lines, reasons, linesOf(s.Answer), chart)
+		lines = slices.Concat(lines, reasons, linesOf(s.Answer), linesOf(s.Findings), chart)
 	} else {
-		lines = slices.Concat(lines, chart, reasons)
+		lines = slices.Concat(lines, chart, reasons, linesOf(s.Findings))
 	}
 	for _, t := range slices.Concat([]Table{s.Table.heaviest(p.rows), s.Second}, s.Details) {
 		if len(t.Rows) > 0 {

@@ -78,7 +78,7 @@ func twoArmsHeadline(t gate.TwoArms, after string) string {
 	failure := phrase.Either(t.FailsOnlyLimits(), "a broken limit", "a regression")
 	text := outcomeText(t.Outcome, failure) + after + unjudgedCosts(t.Outcome, t.Verdict)
 	if n := len(t.Improvements); n > 0 {
-		text += "; significantly better in " + phrase.Count(n, "metric")
+		text += "; better by more than the margin in " + phrase.Count(n, "metric")
 	}
 	return text + warning
 }
@@ -89,6 +89,7 @@ func twoArmsScreen(t gate.TwoArms, headline string) display.Screen {
 	words := names.Wording(t.Sides)
 	b := briefOf(t)
 	s := newScreen(t, headline, append(words.All(t.Unvaried), b.sentences(words)...))
+	s.Findings = b.findings(words)
 	s.Table.Header = estimateHeader(words, "result")
 	resultOf, failLabel, passLabel := resultText, "fails if", "passes if"
 	if t.Sides.Named() {

@@ -120,14 +120,17 @@ type chartAxis struct{ end float64 }
 // newAxis returns an axis that has room for the fail margin and the intervals of the metrics.
 func newAxis(metrics []verdict.MetricResult, failMargin float64) chartAxis {
 	const (
-		maxExtent = math.Ln2 // intervals are clipped beyond a factor of 2
+		maxExtent = math.Ln2 // the interval of an unclear change is clipped beyond a factor of 2
 		padding   = 1.05     // leaves a little room beyond the widest interval
 	)
 	end := 2 * math.Log1p(failMargin) // the fail margin is at most halfway to the end
 	for i := range metrics {
 		low, high := worseInterval(&metrics[i])
 		extent := padding * max(-low, high)
-		end = max(end, min(maxExtent, extent))
+		if !metrics[i].Change().Significant {
+			extent = min(maxExtent, extent)
+		}
+		end = max(end, extent)
 	}
 	return chartAxis{end: end}
 }

@@ -24,7 +24,7 @@ func markdownSummary(headline string, s display.Screen, chart string) string {
 		fmt.Fprintf(&b, "- %s\n", display.Escape(reason))
 	}
 	remarks := display.WithoutDetails(s.Remarks)
-	b.WriteString(markdownList(slices.Concat(s.Answer, remarks[:min(len(remarks), maxRemarks)])))
+	b.WriteString(markdownList(slices.Concat(s.Answer, s.Findings, remarks[:min(len(remarks), maxRemarks)])))
 	if len(remarks) > maxRemarks {
 		fmt.Fprintf(&b, "- and %d more\n", len(remarks)-maxRemarks)
 	}

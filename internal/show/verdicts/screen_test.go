@@ -83,7 +83,7 @@ func TestBriefVerdicts(t *testing.T) {
 		{"pass", func(r *gate.TwoArms) {
 			r.Metrics[5].Guard, r.Metrics[5].High, r.Seen = true, 1.9, about("", slowTrials)
 		}, []string{"better"}, []string{
-			"significantly better in 1 metric", "4 cases: latency, throughput", "-12.0 % [-14.6, -9.4]", "delivered -1.0 %", "-4.0, +2.0", slowTrials,
+			"better by more than the margin in 1 metric", "4 cases: latency, throughput", "-12.0 % [-14.6, -9.4]", "delivered -1.0 %", "-4.0, +2.0", slowTrials,
 			"p99 of payload=256 fanout=10", "5ms holds in 1 case: 2000 us",
 		}},
 		{"inconclusive", func(r *gate.TwoArms) { undecided(r.Verdict) }, nil, []string{"and 13 more undecided", slowTrials}},

@@ -1,0 +1,110 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"felix/internal/judge/contrast"
+	"felix/internal/judge/gate"
+	"felix/internal/judge/verdict"
+	"felix/internal/record/runrecord"
+	"felix/internal/testkit/racetest"
+)
+
+// drawnPairs writes an A/B session of one case. The change lies around the least that can be shown, and some trials are slow.
+func drawnPairs(t *testing.T, rng *rand.Rand, within bool) (dir string, pairs int) {
+	t.Helper()
+	pairs, scatter := 6+rng.IntN(3), 0.01+0.03*rng.Float64()
+	change, slowShare := 6*scatter*rng.NormFloat64(), 0.15*float64(rng.IntN(2))
+	dir = writePairs(t, t.TempDir(), 0, func(r *runrecord.Record) bool {
+		log := scatter * rng.NormFloat64()
+		if *r.Arm == "head" {
+			log += change
+		}
+		if rng.Float64() < slowShare {
+			log += 0.35 + 0.15*rng.Float64() // around the limit of a slow trial, where two ways to count would disagree
+		}
+		r.Latency.EndToEnd.P50Ns = ptr(int64(200e3 * math.Exp(log)))
+		return *r.Pair <= pairs
+	}).Dir
+	if within {
+		x, err := gate.ReadExperiment(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		x.Within = 0.02
+		if err := x.Write(dir); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir, pairs
+}
+
+func TestPairsHaveOneInterval(t *testing.T) {
+	racetest.Heavy(t)
+	const draws = 24
+	rng, seen := rand.New(rand.NewPCG(3, 4)), map[string]bool{}
+	for draw := range draws {
+		within := draw%4 == 3
+		dir, pairs := drawnPairs(t, rng, within)
+		var stdout, stderr strings.Builder
+		run([]string{"gate", dir, "--format", "json"}, &stdout, &stderr)
+		var v struct {
+			Metrics []verdict.MetricResult
+			Modes   []verdict.SlowModeResult
+		}
+		if err := json.Unmarshal([]byte(stdout.String()), &v); err != nil {
+			t.Fatal(err, &stderr)
+		}
+		m, slow := v.Metrics[slices.IndexFunc(v.Metrics, func(m verdict.MetricResult) bool { return m.Metric == runrecord.P50 })], v.Modes[0]
+		want := exportedRatio{Metric: m.Metric, Finding: m.Finding, Ratio: float64(m.Ratio), Low: float64(m.Low), High: float64(m.High)}
+		change := want.asChange()
+		seen[string(m.Finding)] = true
+
+		if m.Outcome == verdict.Fail && want.Low < 1+m.FailMargin-1e-3 && !within || m.Outcome == verdict.Pass && want.High > 1+m.PassMargin+1e-3 && !within {
+			t.Errorf("the interval contradicts the outcome %s: %s", m.Outcome, &m)
+		}
+		row := fmt.Sprintf("%s %s %d", change.Percent(), change.Interval(), pairs)
+		for _, flags := range [][]string{{"-v"}, {"--format", "md"}} {
+			text := plainOutput(t, append([]string{"gate", dir}, flags...)...)
+			wantInFlat(t, "the verdict", text, row, fmt.Sprintf("base %d, head %d of %d trials", slow.Base, slow.Head, pairs))
+			if m.Finding != contrast.Unclear || within {
+				wantInFlat(t, "the verdict", text, " is "+change.String())
+			}
+			for _, sentence := range figures(`p50 (?:of head )?is (# % \w+ \[[^\]]*\])`).FindAllStringSubmatch(text, -1) {
+				if sentence[1] != change.String() {
+					t.Errorf("the verdict has %q beside %s", sentence[0], change)
+				}
+			}
+		}
+		wantInFlat(t, "the page", plainOutput(t, "report", dir), change.Span())
+
+		if within { // whose finding has a correction that its interval lacks
+			wantInFlat(t, "the comparison", plainOutput(t, "compare", "-v", "--by", "arm", dir), row)
+			continue
+		}
+		rows, _ := agreedP50(t, strconv.Itoa(pairs), dir, "--by", "arm")
+		got := rows[0]
+		got.Key, got.Coverage, got.P = "", 0, 0
+		if diff := cmp.Diff(want, got, cmpopts.EquateApprox(1e-8, 0)); diff != "" {
+			t.Errorf("the gate and the comparison differ: %s", diff)
+		}
+		if slow.Base+slow.Head > 0 {
+			seen["slow"] = true
+			wantInFlat(t, "the comparison", plainOutput(t, "compare", "-v", "--by", "arm", dir),
+				fmt.Sprintf("%d of %d trials of base and %d of %d of head", slow.Base, pairs, slow.Head, pairs))
+		}
+	}
+	if diff := cmp.Diff(map[string]bool{"better": true, "worse": true, "unclear": true, "slow": true}, seen); diff != "" {
+		t.Errorf("the draws lack a finding: %s", diff)
+	}
+}

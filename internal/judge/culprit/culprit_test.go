@@ -35,8 +35,9 @@ func TestRegressionIsRecognised(t *testing.T) {
 			t.Parallel()
 			g := pairtest.NewSimulated(30, pairtest.ThroughputCase, pairtest.LatencyCase)
 			rng := rand.New(rand.NewPCG(7, 8))
-			g.Fill(&tt.bad, rng, 9)
-			v := verdict.Gate(verdict.Spec{}, g.Cases)
+			ends := pairtest.NewSimulated(60, pairtest.ThroughputCase, pairtest.LatencyCase) // as many pairs as a gate may take
+			ends.Fill(&tt.bad, rng, 9)
+			v := verdict.Gate(verdict.Spec{}, ends.Cases)
 			r, found := culprit.RegressionOf(&v)
 			if !found || r.Metric != tt.metric || (r.SlowFrom > 0) != tt.slow || r.String() == "" {
 				t.Fatalf("regression %+v, %v, of %v %q", r, found, v.Outcome, v.Reasons)

@@ -54,7 +54,8 @@ func TestAComparisonLoadsAsItWasSaved(t *testing.T) {
 		{
 			Kind: gate.KindAB, Arms: Arms{arm("base", brokerOnly), arm("head", brokerOnly)}, Bench: gate.BenchHead, BenchInBase: true,
 			Canary: 0.2, Settles: &gate.Settled{Base: "one", Head: "other"}, RepeatArgs: []string{"main"}, Unequal: "acks", Behind: "head lacks a commit", Unjudged: "client",
-			Fitted: []string{"churn"}, RefusedScouts: []verdict.Scout{{Name: "tail", State: scout.LeftOut}},
+			Uncommitted: 2,
+			Fitted:      []string{"churn"}, RefusedScouts: []verdict.Scout{{Name: "tail", State: scout.LeftOut}},
 		},
 		{
 			Kind: gate.KindSweep, Arms: Arms{arm("a", swept), arm("b", swept), arm("c", swept)},

@@ -69,7 +69,7 @@ func TestCompareRealSessionsBesideABase(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				has := func(d contrast.Direction) bool {
+				has := func(d contrast.Finding) bool {
 					return slices.ContainsFunc(c.Rows, func(r compare.Row) bool { return r.Finding == d })
 				}
 				switch sameBuild := k < len(unchanged) || i >= len(unchanged); {

@@ -29,7 +29,7 @@ import (
 type exportedRatio struct {
 	Key      string
 	Metric   runrecord.Metric
-	Finding  contrast.Direction
+	Finding  contrast.Finding
 	Ratio    float64
 	Low      float64 `json:"ratio_low"`
 	High     float64 `json:"ratio_high"`
@@ -109,7 +109,7 @@ func agreedP50(t *testing.T, n string, args ...string) (rows, pools []exportedRa
 			return v
 		}
 		ofCSV = append(ofCSV, exportedRatio{
-			field("key"), runrecord.Metric(field("metric")), contrast.Direction(field("finding")),
+			field("key"), runrecord.Metric(field("metric")), contrast.Finding(field("finding")),
 			number("ratio"), number("ratio_low"), number("ratio_high"), number("coverage"), number("p_two_sided"),
 		})
 	}
@@ -166,20 +166,20 @@ func drawnGrid(t *testing.T, rng *rand.Rand, day, trials int, fanouts []int) (di
 func TestOneRatioHasOneVerdict(t *testing.T) {
 	racetest.Heavy(t)
 	const draws = 16
-	rng, seen := rand.New(rand.NewPCG(1, 2)), map[contrast.Direction]bool{}
+	rng, seen := rand.New(rand.NewPCG(1, 2)), map[contrast.Finding]bool{}
 	for range draws {
 		trials, fanouts := 5+rng.IntN(4), []int{1, 2, 4}[:1+rng.IntN(3)]
 		base, head := drawnGrid(t, rng, 1, trials, fanouts), drawnGrid(t, rng, 2, trials, fanouts)
 		seen[checkRounds(t, base, trials)] = true
 		seen[checkSessions(t, base, head, trials)] = true
 	}
-	if diff := cmp.Diff(map[contrast.Direction]bool{contrast.Worse: true, contrast.Better: true, contrast.Unclear: true}, seen); diff != "" {
+	if diff := cmp.Diff(map[contrast.Finding]bool{contrast.Worse: true, contrast.Better: true, contrast.Unclear: true}, seen); diff != "" {
 		t.Errorf("the draws lack a finding: %s", diff)
 	}
 }
 
 // checkRounds holds the table, the page and the answer of a session against its comparison of the payloads.
-func checkRounds(t *testing.T, dir string, trials int) contrast.Direction {
+func checkRounds(t *testing.T, dir string, trials int) contrast.Finding {
 	t.Helper()
 	rows, pools := agreedP50(t, strconv.Itoa(trials), dir, "--by", "payload")
 	whole := slices.Concat(pools, rows)[0]
@@ -204,7 +204,7 @@ func checkRounds(t *testing.T, dir string, trials int) contrast.Direction {
 }
 
 // checkSessions holds the explanation and the page of two sessions against their comparison.
-func checkSessions(t *testing.T, base, head string, trials int) contrast.Direction {
+func checkSessions(t *testing.T, base, head string, trials int) contrast.Finding {
 	t.Helper()
 	rows, _ := agreedP50(t, fmt.Sprintf("%d/%d", trials, trials), base, head)
 	var explained struct {

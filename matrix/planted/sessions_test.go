@@ -68,7 +68,7 @@ func (p *plantation) plainSession(name string) string {
 
 type comparedRow struct {
 	Metric     runrecord.Metric
-	Finding    contrast.Direction
+	Finding    contrast.Finding
 	BaseMedian float64 `json:"base_median"`
 }
 

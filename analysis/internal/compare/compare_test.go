@@ -75,7 +75,7 @@ func TestFindings(t *testing.T) {
 	for _, tt := range []struct {
 		name       string
 		base, head []*runrecord.Record
-		want       contrast.Direction
+		want       contrast.Finding
 		why        string
 	}{
 		{"slower", floods(fast), floods(slowly), contrast.Worse, ""},

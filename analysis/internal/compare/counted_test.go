@@ -150,7 +150,7 @@ func TestCountsOfRealSessions(t *testing.T) {
 }
 
 func isWorseIn(c *compare.Comparison, m runrecord.Metric) bool {
-	return slices.ContainsFunc(c.Pools, func(p compare.Pool) bool { return p.Metric == m && p.Change.Direction() == contrast.Worse }) ||
+	return slices.ContainsFunc(c.Pools, func(p compare.Pool) bool { return p.Metric == m && p.Change.Finding() == contrast.Worse }) ||
 		slices.ContainsFunc(c.Rows, func(r compare.Row) bool { return r.Metric == m && r.Finding == contrast.Worse })
 }
 

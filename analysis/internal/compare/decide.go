@@ -57,7 +57,7 @@ func (p *Pool) sentence() string {
 	if p.Change.TellsNothing() {
 		return p.text() + ": " + contrast.CannotTell
 	}
-	return fmt.Sprintf("%s (%s): %s", p.text(), p.Change.Span(), p.Change.Finding())
+	return fmt.Sprintf("%s (%s): %s", p.text(), p.Change.Span(), p.Change.FindingText())
 }
 
 // Pooled returns a sentence for each pool that has changed.
@@ -205,10 +205,10 @@ func (r *Row) decide(risk float64) {
 }
 
 // direction lets the interval decide.
-func (r *Row) direction() contrast.Direction {
+func (r *Row) direction() contrast.Finding {
 	c := r.Comparison.Change
 	c.HigherIsBetter = r.Metric.HigherIsBetter()
-	return c.Direction()
+	return c.Finding()
 }
 
 // difference returns the conclusion if any row or pool has found one, and otherwise "".
@@ -220,7 +220,7 @@ func (c *Comparison) difference() string {
 			base, head, worse, better, len(c.Rows), c.largestText(contrast.Worse))
 	}
 	var found []string
-	for _, direction := range []contrast.Direction{contrast.Worse, contrast.Better} {
+	for _, direction := range []contrast.Finding{contrast.Worse, contrast.Better} {
 		sentence := fmt.Sprintf("%s is %s than %s", head, direction, base)
 		switch p, rows := c.firstPool(direction), c.count(direction); {
 		case p != nil && (p.alike || rows == 0):
@@ -236,10 +236,10 @@ func (c *Comparison) difference() string {
 }
 
 // firstPool returns the first pool with the finding, or nil. A chart of only some metrics has no use for the pools of others.
-func (c *Comparison) firstPool(finding contrast.Direction) *Pool {
+func (c *Comparison) firstPool(finding contrast.Finding) *Pool {
 	for i := range c.Pools {
 		p := &c.Pools[i]
-		if p.Change.Direction() == finding && c.countRows(func(r *Row) bool { return r.Metric == p.Metric }) > 0 {
+		if p.Change.Finding() == finding && c.countRows(func(r *Row) bool { return r.Metric == p.Metric }) > 0 {
 			return p
 		}
 	}

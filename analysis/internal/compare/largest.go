@@ -13,7 +13,7 @@ import (
 func (r *Row) IsCost() bool { return r.Counted || r.Metric.Info().Kind == runrecord.CostMetric }
 
 // largest returns the largest change with the finding, or nil. A cost counts only if no result has changed.
-func (c *Comparison) largest(finding contrast.Direction) *Row {
+func (c *Comparison) largest(finding contrast.Finding) *Row {
 	rows := c.rowsThat(func(r *Row) bool { return r.Finding == finding })
 	if results := slices.DeleteFunc(slices.Clone(rows), (*Row).IsCost); len(results) > 0 {
 		rows = results
@@ -25,7 +25,7 @@ func (c *Comparison) largest(finding contrast.Direction) *Row {
 }
 
 // largestText words the largest change with a finding that some row has, as "delivered is 53.1 % lower".
-func (c *Comparison) largestText(finding contrast.Direction) string {
+func (c *Comparison) largestText(finding contrast.Finding) string {
 	r := c.largest(finding)
 	return r.Label + " is " + r.Change().Words()
 }

@@ -20,7 +20,7 @@ func (c *Comparison) likeness() string {
 	var bounds []string // of the main figures, and of the others if theirs is wider
 	for _, main := range []bool{true, false} {
 		var bound string
-		for _, direction := range []contrast.Direction{contrast.Worse, contrast.Better} {
+		for _, direction := range []contrast.Finding{contrast.Worse, contrast.Better} {
 			row, change := c.largestPossible(main, direction)
 			if change.Size() >= tooLargeToMiss.Size() {
 				return fmt.Sprintf("Cannot tell whether %s differs from %s: %s", head, base, row.possibilities())
@@ -53,7 +53,7 @@ func (r *Row) possibilities() string {
 }
 
 // largestPossible returns the furthest end, in one direction, of the intervals of the unclear rows that are main ones, or are not.
-func (c *Comparison) largestPossible(main bool, direction contrast.Direction) (row *Row, change contrast.Change) {
+func (c *Comparison) largestPossible(main bool, direction contrast.Finding) (row *Row, change contrast.Change) {
 	change = contrast.By(1.0)
 	for i := range c.Rows {
 		r := &c.Rows[i]
@@ -66,7 +66,7 @@ func (c *Comparison) largestPossible(main bool, direction contrast.Direction) (r
 }
 
 // end returns the end of the interval that lies in the direction.
-func (r *Row) end(direction contrast.Direction) contrast.Change {
+func (r *Row) end(direction contrast.Finding) contrast.Change {
 	if r.Metric.HigherIsBetter() == (direction == contrast.Better) {
 		return contrast.By(r.High)
 	}

@@ -26,7 +26,7 @@ func TestWakeupsExplainOnlyTheirShareOfALoneMessage(t *testing.T) {
 		name   string
 		us     float64
 		wakeNs int64
-		want   contrast.Direction
+		want   contrast.Finding
 	}{
 		{"the machine's slow state", 93, 12_000, contrast.Unclear},
 		{"the same change in one state", 93, 9000, contrast.Worse},

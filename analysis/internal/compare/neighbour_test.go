@@ -17,7 +17,7 @@ func TestNeighbourMakesNoFinding(t *testing.T) {
 	}
 	for _, tt := range []struct {
 		ofFast, ofSlow string
-		want, reversed contrast.Direction
+		want, reversed contrast.Finding
 	}{
 		{"quiet", "contaminated", contrast.Unclear, contrast.Unclear},
 		{"quiet", "noisy", contrast.Worse, contrast.Better},

@@ -51,7 +51,7 @@ func (c *Comparison) unclear() *gate.Unclear {
 	}
 	for _, p := range c.Pools {
 		remeasured := c.countRows(func(r *Row) bool { return r.Metric == p.Metric && !r.Counted && slices.Contains(keys, r.Key) }) > 0
-		u.Worse = u.Worse || p.Change.Direction() == contrast.Worse && !remeasured
+		u.Worse = u.Worse || p.Change.Finding() == contrast.Worse && !remeasured
 	}
 	return u
 }

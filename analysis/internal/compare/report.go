@@ -92,7 +92,7 @@ func (c *Comparison) TooFew() string {
 }
 
 // count returns the number of rows with the finding.
-func (c *Comparison) count(finding contrast.Direction) int {
+func (c *Comparison) count(finding contrast.Finding) int {
 	return c.countRows(func(r *Row) bool { return r.Finding == finding })
 }
 

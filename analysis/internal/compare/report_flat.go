@@ -129,7 +129,7 @@ func (c *Comparison) flatPools() []flat.Row {
 			{"metric", string(p.Metric)},
 			{"label", p.Label},
 			{"cases", p.Cases},
-			{"finding", string(p.Change.Direction())},
+			{"finding", string(p.Change.Finding())},
 			{"judged_ratio", flat.Number(p.Change.Ratio)},
 			{"judged_low", flat.Number(p.Change.Low)},
 			{"judged_high", flat.Number(p.Change.High)},

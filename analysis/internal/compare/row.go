@@ -34,8 +34,8 @@ type Row struct {
 	DroppedPairs int     // pairs in which a trial is not valid or lacks the metric
 	SlowP        float64 // of "head has more slow trials", by Fisher's exact test; NaN if not tested
 
-	Finding contrast.Direction // it is no verdict of pass or fail
-	Why     string             // why the row is not judged or has no ratio, or why a gate does not name its difference
+	Finding contrast.Finding // it is no verdict of pass or fail
+	Why     string           // why the row is not judged or has no ratio, or why a gate does not name its difference
 
 	stages    explain.StageShifts   // of the main row of two sessions
 	watched   bool                  // the row is there only because head is several times worse
@@ -56,9 +56,9 @@ type SideResult struct {
 
 // The findings of a row that cannot tell a direction.
 const (
-	Few       contrast.Direction = "n too small" // too few trials for a 95 % interval
-	NotJudged contrast.Direction = "not judged"  // for example because the hosts differ
-	NoRatio   contrast.Direction = "no ratio"
+	Few       contrast.Finding = "n too small" // too few trials for a 95 % interval
+	NotJudged contrast.Finding = "not judged"  // for example because the hosts differ
+	NoRatio   contrast.Finding = "no ratio"
 )
 
 // newRows returns one row per metric, main metric first. The caller fills in the ratio and the finding.
@@ -183,7 +183,7 @@ func (r *Row) P() float64 {
 // FindingText words the finding for a reader.
 func (r *Row) FindingText() string {
 	if r.Finding == contrast.Unclear {
-		return r.Change().Finding()
+		return r.Change().FindingText()
 	}
 	return string(r.Finding)
 }

@@ -20,7 +20,7 @@ func TestIntervalAllowsForTheMachine(t *testing.T) {
 		power, speed float64 // the speed is that of head
 		us           float64 // of head; base has 100
 		edit         func(*runrecord.Record)
-		want         contrast.Direction
+		want         contrast.Finding
 		says         string
 	}{
 		{name: "a slower machine", power: 2, speed: 0.9, us: 100, want: contrast.Unclear, says: "% slower for b"},

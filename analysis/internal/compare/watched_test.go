@@ -16,7 +16,7 @@ import (
 func TestSeveralTimesWorseIsShown(t *testing.T) {
 	const unequal = "the trials differ in length, which --total prevents"
 	type result struct {
-		Finding      contrast.Direction
+		Finding      contrast.Finding
 		Why, LeftOut string
 	}
 	session := func(warmup, length, bytesEach float64) compare.Side {

@@ -32,7 +32,7 @@ func (sr *Report) leadWithChange(p *Page) {
 		p.Verdict = "The " + strings.Join(phrase.Each(changes, func(r *compare.Row) string { return changeText(c, r) }), ", but the ")
 	}
 	if len(changes) == 1 {
-		p.Tone = toneOf(changes[0].Change().Direction())
+		p.Tone = toneOf(changes[0].Change().Finding())
 	}
 	if same := c.Sameness(); same != "" {
 		p.Verdict = same + ". " + p.Verdict

@@ -180,7 +180,7 @@ func comparisonFigure(row *compare.Row) Figure {
 		Case:     row.Cell,
 		Value:    change.Words(),
 		Interval: fmt.Sprintf("95 %% interval %s, n=%d and %d trials", change.Span(), row.Base.Figure.N, row.Head.Figure.N),
-		Tone:     toneOf(change.Direction()),
+		Tone:     toneOf(change.Finding()),
 	}
 }
 
@@ -366,7 +366,7 @@ func gateFigures(metrics []verdict.MetricResult, names verdicts.CaseNames) []Fig
 	return figures
 }
 
-func toneOf(direction contrast.Direction) Tone {
+func toneOf(direction contrast.Finding) Tone {
 	switch direction {
 	case contrast.Worse:
 		return Bad

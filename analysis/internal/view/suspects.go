@@ -47,7 +47,7 @@ func (s *Session) suspectsPicture(r *suspect.Result) chart.Picture {
 			Cell: row.Name, Medians: phrase.Cut(suspects.Change(row.Suspect), longestChange),
 			Metric: r.Base.Case.Label(metric), HigherIsBetter: metric.HigherIsBetter(),
 			Ratio: c.Ratio, Low: c.Low, High: c.High, N: c.Pairs, TooFewTrials: !c.Enough,
-			Better: row.Verdict == suspect.Lever, Worse: c.Direction() == contrast.Worse, Note: string(row.Verdict),
+			Better: row.Verdict == suspect.Lever, Worse: c.Finding() == contrast.Worse, Note: string(row.Verdict),
 		})
 	}
 	return chart.Picture{Kind: chart.SuspectsKind, Figure: plot}

@@ -25,6 +25,9 @@ type Change struct {
 	// Significant is the result of the test that belongs to the data, with its margin and its correction for many tests. An
 	// interval that excludes 1 is not enough where there is such a test.
 	Significant bool
+
+	// Margin is the share by which one side may exceed the other and still count as the Same, such as 0.05. Without one, nothing does.
+	Margin float64
 }
 
 // Within returns a change of which only the ratio and its interval are known.
@@ -35,25 +38,34 @@ func Within[F ~float64](ratio, low, high F) Change {
 // By returns a change of which only the ratio is known.
 func By[F ~float64](ratio F) Change { return Within(float64(ratio), math.NaN(), math.NaN()) }
 
-// Direction says how head stands against base.
-type Direction string
+// Finding says how head stands against base. It is the answer of every comparison.
+type Finding string
 
 const (
-	Unclear Direction = "unclear"
-	Better  Direction = "better"
-	Worse   Direction = "worse"
+	Unclear Finding = "unclear"
+	Same    Finding = "same" // within the margin
+	Better  Finding = "better"
+	Worse   Finding = "worse"
 )
 
-// Direction is the one rule for calling head better or worse.
-func (c Change) Direction() Direction {
-	switch {
-	case !c.Significant || c.Ratio == 1 || math.IsNaN(c.Ratio):
-		return Unclear
-	case (c.Ratio > 1) == c.HigherIsBetter:
+// Differs reports whether f is Better or Worse.
+func (f Finding) Differs() bool { return f == Better || f == Worse }
+
+// Finding is the one rule for calling head better, worse or the same. A change that is shown keeps its direction, however small.
+func (c Change) Finding() Finding {
+	switch differs := c.Significant && (c.Ratio > 1 || c.Ratio < 1); {
+	case differs && (c.Ratio > 1) == c.HigherIsBetter:
 		return Better
+	case differs:
+		return Worse
+	case c.IsWithin(c.Margin):
+		return Same
 	}
-	return Worse
+	return Unclear
 }
+
+// IsWithin reports whether the interval rules out that either side exceeds the other by the share margin.
+func (c Change) IsWithin(margin float64) bool { return c.Reach() < math.Log1p(margin) }
 
 // TooLargeToMiss is the ratio that an interval must rule out before the sides are called equal: one is a third above the other.
 const TooLargeToMiss = 4.0 / 3
@@ -64,12 +76,12 @@ func (c Change) Reach() float64 { return max(By(c.Low).Size(), By(c.High).Size()
 // IsNarrow reports whether the interval rules out a large change in both directions.
 func (c Change) IsNarrow() bool { return c.Reach() < math.Log(TooLargeToMiss) }
 
-// Finding words Direction for a reader. If the direction is unclear but the interval is narrow, it is as "within 6 %".
-func (c Change) Finding() string {
-	if c.Direction() == Unclear && c.IsNarrow() {
+// FindingText words the Finding for a reader. If the direction is unclear but the interval is narrow, it is as "within 6 %".
+func (c Change) FindingText() string {
+	if !c.Finding().Differs() && c.IsNarrow() {
 		return WithinText(c.Reach())
 	}
-	return string(c.Direction())
+	return string(c.Finding())
 }
 
 // WithinText words a Reach, rounded up, as "within 6 %".

@@ -25,15 +25,18 @@ func TestTexts(t *testing.T) {
 }
 
 func TestDirection(t *testing.T) {
-	for change, want := range map[contrast.Change]contrast.Direction{
-		{Ratio: 0.98, Low: 0.97, High: 0.99}:                  contrast.Unclear,
-		{Ratio: 0.8, Significant: true}:                       contrast.Better,
-		{Ratio: 1.2, Significant: true}:                       contrast.Worse,
-		{Ratio: 0.8, Significant: true, HigherIsBetter: true}: contrast.Worse,
-		{Ratio: 1.2, Significant: true, HigherIsBetter: true}: contrast.Better,
-		{Ratio: math.NaN(), Significant: true}:                contrast.Unclear,
+	for change, want := range map[contrast.Change]contrast.Finding{
+		{Ratio: 0.98, Low: 0.97, High: 0.99}:                                  contrast.Unclear,
+		{Ratio: 0.8, Significant: true}:                                       contrast.Better,
+		{Ratio: 1.2, Significant: true}:                                       contrast.Worse,
+		{Ratio: 0.8, Significant: true, HigherIsBetter: true}:                 contrast.Worse,
+		{Ratio: 1.2, Significant: true, HigherIsBetter: true}:                 contrast.Better,
+		{Ratio: math.NaN(), Significant: true}:                                contrast.Unclear,
+		{Ratio: 0.98, Low: 0.96, High: 1.01, Margin: 0.05}:                    contrast.Same,
+		{Ratio: 0.98, Low: 0.95, High: 1.01, Margin: 0.05}:                    contrast.Unclear,
+		{Ratio: 1.02, Low: 1.01, High: 1.03, Margin: 0.05, Significant: true}: contrast.Worse,
 	} {
-		if got := change.Direction(); got != want {
+		if got := change.Finding(); got != want {
 			t.Errorf("%#v is %s, want %s", change, got, want)
 		}
 	}

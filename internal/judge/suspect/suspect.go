@@ -119,7 +119,7 @@ func (r *Result) rowOf(s grid.Suspect, head *bycase.MeasuredCase) Row {
 	fresh := r.compare(r.afterSelection(logs)).AtRisk(risk)
 	mostGain := max(gainOf(row.Against, row.Against.Low), gainOf(row.Against, row.Against.High))
 	switch {
-	case fresh.Direction() == contrast.Better && Gain(fresh) >= LeastGain:
+	case fresh.Finding() == contrast.Better && Gain(fresh) >= LeastGain:
 		row.Against, row.Verdict = fresh, Lever
 	case row.Against.Enough && mostGain < LeastGain:
 		row.Verdict = RuledOut

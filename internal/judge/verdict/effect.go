@@ -34,18 +34,18 @@ func (r *MetricResult) Comparison() estimate.Comparison { return r.comparison }
 
 func (r *MetricResult) setComparison(c estimate.Comparison) {
 	c.HigherIsBetter, c.Significant = r.Metric.HigherIsBetter(), c.Significant || r.ExceedsMargin()
-	r.comparison, r.Ratio, r.Low, r.High, r.Finding = c, Number(c.Ratio), Number(c.Low), Number(c.High), c.Direction()
+	r.comparison, r.Ratio, r.Low, r.High, r.Finding = c, Number(c.Ratio), Number(c.Low), Number(c.High), c.Finding()
 }
 
 // ExceedsMargin reports whether the change, for better or worse, is shown to be larger than the fail margin.
 func (r *MetricResult) ExceedsMargin() bool { return r.Outcome == Fail || r.Improved }
 
 // BeyondMargin returns the direction of a change that ExceedsMargin. Any other is unclear.
-func (r *MetricResult) BeyondMargin() contrast.Direction {
+func (r *MetricResult) BeyondMargin() contrast.Finding {
 	if !r.ExceedsMargin() {
 		return contrast.Unclear
 	}
-	return r.Change().Direction()
+	return r.Change().Finding()
 }
 
 // IsJudged reports whether the figure is tested against margins, and not only shown.

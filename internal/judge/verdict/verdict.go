@@ -1,7 +1,6 @@
 package verdict
 
 import (
-	"encoding/json"
 	"fmt"
 	"math"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
-	"felix/internal/small/optional"
 )
 
 // Verdict says whether head is worse than base, and why.
@@ -126,9 +124,9 @@ type MetricResult struct {
 
 	// Low and High are the interval of Ratio. Finding says whether head is better or worse by any amount, and Outcome what the
 	// margins make of that. All three are filled from Comparison.
-	Low     Number             `json:"low"`
-	High    Number             `json:"high"`
-	Finding contrast.Direction `json:"finding"`
+	Low     Number           `json:"low"`
+	High    Number           `json:"high"`
+	Finding contrast.Finding `json:"finding"`
 
 	// MDE is the minimum detectable effect, 0.10 for 10 %. A regression of this size would have failed with these pairs
 	// with a probability of about 80 %.
@@ -180,26 +178,9 @@ func (r *MetricResult) reason(code Code, more string) Reason {
 }
 
 // Number is a float64 that may be unknown. NaN and infinities are encoded as null in JSON.
-type Number float64
+type Number = contrast.Number
 
 var unknown = Number(math.NaN())
-
-// MarshalJSON writes null for NaN and infinities.
-func (n Number) MarshalJSON() ([]byte, error) {
-	if !optional.Finite(float64(n)) {
-		return []byte("null"), nil
-	}
-	return json.Marshal(float64(n))
-}
-
-// UnmarshalJSON reads null as NaN.
-func (n *Number) UnmarshalJSON(b []byte) error {
-	if string(b) == "null" {
-		*n = unknown
-		return nil
-	}
-	return json.Unmarshal(b, (*float64)(n))
-}
 
 // percent formats a configured fraction, such as a margin, as a percentage.
 func percent(share float64) string { return fmt.Sprintf("%.4g %%", 100*share) }

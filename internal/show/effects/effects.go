@@ -157,7 +157,7 @@ func findingText(e *effect.Effect) string {
 	case !e.Enough:
 		finding = "n too small"
 	case !e.Significant:
-		finding = e.Finding()
+		finding = e.FindingText()
 	case e.Ratio > 1:
 		finding = "higher"
 	default:

@@ -23,12 +23,12 @@ func (b brief) findings(words verdict.Wording) (remarks []display.Remark) {
 		return !m.HasInterval() || m.IsLasting() || !m.IsJudged() && b.Twin(&m) != nil
 	})
 	anyFound := false
-	for _, direction := range []contrast.Direction{contrast.Better, contrast.Worse, contrast.Unclear} {
+	for _, direction := range []contrast.Finding{contrast.Better, contrast.Worse, contrast.Unclear} {
 		for _, kind := range []runrecord.MetricKind{runrecord.RateMetric, runrecord.LatencyMetric, runrecord.CostMetric, runrecord.MemoryMetric} {
 			var found []*verdict.MetricResult
 			for i := range figures {
 				m := &figures[i]
-				if m.Metric.Info().Kind != kind || m.Change().Direction() != direction {
+				if m.Metric.Info().Kind != kind || m.Change().Finding() != direction {
 					continue
 				}
 				told := m.Outcome == verdict.Fail
@@ -64,7 +64,7 @@ func findingText(found []*verdict.MetricResult, words verdict.Wording) string {
 	})
 	first := found[0]
 	text := words.Of(verdict.Reason{Case: first.Case}.Saying("%s is %s, n=%d", first.Metric.Label(), first.Change().String(), first.N))
-	if first.Change().Direction() == contrast.Worse {
+	if first.Change().Finding() == contrast.Worse {
 		text += ", " + phrase.Either(first.IsJudged(), "not shown to exceed its margin", "not judged")
 	}
 	if others := found[1:]; len(others) > 0 {

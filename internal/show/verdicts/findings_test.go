@@ -15,12 +15,12 @@ import (
 
 // A change that saved a quarter of the memory was only INCONCLUSIVE.
 func TestFindingsFollowTheVerdict(t *testing.T) {
-	judged := func(m runrecord.Metric, ratio float64, finding contrast.Direction) verdict.MetricResult {
+	judged := func(m runrecord.Metric, ratio float64, finding contrast.Finding) verdict.MetricResult {
 		r := metric("fanout=1", m, m.Unit(), 1e5, ratio, verdict.Pass)
 		r.Finding = finding
 		return r
 	}
-	shown := func(m runrecord.Metric, ratio float64, finding contrast.Direction) verdict.MetricResult {
+	shown := func(m runrecord.Metric, ratio float64, finding contrast.Finding) verdict.MetricResult {
 		r := judged(m, ratio, finding)
 		if r.FailMargin, r.Outcome = 0, verdict.CannotJudge; finding == contrast.Unclear {
 			r.High = 1

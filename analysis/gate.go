@@ -17,7 +17,6 @@ import (
 	"felix/internal/cli"
 	"felix/internal/judge/explain"
 	"felix/internal/judge/gate"
-	"felix/internal/judge/scout"
 	"felix/internal/judge/verdict"
 	"felix/internal/show/verdicts"
 )
@@ -285,9 +284,9 @@ func (s *junitSuite) addLimit(l *verdict.LimitResult) {
 func (s *junitSuite) addScout(sc *verdict.Scout) {
 	const name = "scouted, not proved"
 	switch sc.State {
-	case scout.Clear:
+	case verdict.ScoutClear:
 		s.add(sc.Name, name, verdict.Pass, "")
-	case scout.LeftOut, scout.Unreached:
+	case verdict.ScoutLeftOut, verdict.ScoutUnreached:
 		s.skip(sc.Name, name, cmp.Or(sc.Why, "not run"))
 	}
 	if sc.Lasts > 0 {

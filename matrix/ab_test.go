@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"felix/internal/judge/gate"
-	"felix/internal/judge/gatefile"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/testkit/racetest"
@@ -315,11 +314,11 @@ func TestAA(t *testing.T) {
 		wantMatch(t, stdout, want)
 	}
 	// A gate's file can contain the noise floor that matrix aa has written.
-	text, err := os.ReadFile(filepath.Join(dir, gatefile.NoiseFloorFile))
+	text, err := os.ReadFile(filepath.Join(dir, gate.NoiseFloorFile))
 	if err != nil {
 		t.Fatal(err)
 	}
-	g, err := gatefile.Parse("g.yml", append([]byte("grids: [fast]\n"), text...), time.Now())
+	g, err := gate.ParseFile("g.yml", append([]byte("grids: [fast]\n"), text...), time.Now())
 	if err != nil || !(g.Spec.NoiseFloor.At("any", runrecord.P50) > 0) {
 		t.Errorf("noise floor %v, %v", g, err)
 	}

@@ -155,7 +155,7 @@ var dependencyRules = []struct {
 }{
 	{"github.com/spf13/pflag", []string{"internal/cli/...", "internal/plan/deployment", "latencydemo/bench", "matrix/...", "analysis", "broker/brokerd",
 		"latencydemo/internal/options", "latencydemo/internal/calibrate", "latencydemo/internal/capacity"}, "flags belong to commands"},
-	{"gopkg.in/yaml.v3", []string{"internal/felix/settings", "internal/plan/grid", "internal/plan/omb", "internal/judge/gatefile",
+	{"gopkg.in/yaml.v3", []string{"internal/felix/settings", "internal/plan/grid", "internal/plan/omb", "internal/judge/gate",
 		"internal/plan/deployment", "internal/plan/deployment/foreign", "internal/small/yamlfile", "presets"}, "settings, grids, workloads, gates, targets and profiles are the only YAML"},
 	{"github.com/prometheus/procfs", []string{"internal/machine/..."}, "only they know the machine"},
 	{"github.com/prometheus/c", []string{"broker/internal/metrics", "latencydemo/internal/prompage"}, "only brokerd exports metrics, and one package reads them"}, // client_* and common

@@ -8,7 +8,6 @@ import (
 
 	"felix/internal/judge/absolute"
 	"felix/internal/judge/gate"
-	"felix/internal/judge/gatefile"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/finding"
@@ -22,7 +21,7 @@ import (
 func gateFindsNone(codes ...verdict.Code) func(*store.Session, []*runrecord.Record) error {
 	const pairs = 20
 	return func(_ *store.Session, records []*runrecord.Record) error {
-		g, err := gatefile.Default(time.Now())
+		g, err := gate.DefaultFile(time.Now())
 		if err != nil {
 			return err
 		}

@@ -90,7 +90,7 @@ func (p *plantation) ab(name string, flags ...string) *gateRun {
 func (g *gateRun) String() string {
 	line := fmt.Sprintf("%-4s %3.0f s", g.Outcome, g.took.Seconds())
 	for _, m := range g.Metrics {
-		if m.Outcome == verdict.Fail && m.IsLasting() {
+		if m.Outcome == verdict.Fail && m.IsSoak() {
 			return fmt.Sprintf("%s  %s", line, m.Sentence())
 		} else if m.Outcome == verdict.Fail {
 			return fmt.Sprintf("%s  %s %+.0f %% in %s", line, m.Metric.Label(), 100*(m.Ratio-1), m.Case)

@@ -11,11 +11,10 @@ import (
 	"felix/analysis/internal/history"
 	"felix/internal/judge/absolute"
 	"felix/internal/judge/bycase"
-	"felix/internal/judge/culprit"
 	"felix/internal/judge/gate"
-	"felix/internal/judge/gatefile"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/rank"
+	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/show/display"
@@ -142,7 +141,7 @@ func round(x *gate.Experiment, pair int, servers ...*server) (records []*runreco
 
 // measure runs rounds until the built-in gate wants no more. Judging the records again, as analysis gate does, must agree.
 func measure(t *testing.T, x *gate.Experiment, servers ...*server) gate.Result {
-	g, err := gatefile.Parse(presets.GateFileName, presets.Gate(), time.Now())
+	g, err := gate.ParseFile(presets.GateFileName, presets.Gate(), time.Now())
 	must(t, err)
 	const stride = 4 // divides every look, and saves time
 	var records []*runrecord.Record
@@ -189,15 +188,15 @@ func bisect(t *testing.T, base, head *server) (int, string) {
 	const found, notWorse, commits = 0, 3, 8
 	result, _ := gate.BaseAndHead(ab(t, base, head))
 	_, output := screen(result)
-	regression, confirmed := culprit.RegressionOf(result.Verdict)
+	regression, confirmed := verdict.RegressionOf(result.Verdict)
 	if !confirmed {
 		return notWorse, output
 	}
 	must(t, regression.Check())
-	level := culprit.StepLevel(commits)
-	for commit, want := range map[*server]culprit.Side{base: culprit.SideGood, head: culprit.SideBad} {
+	level := verdict.StepLevel(commits)
+	for commit, want := range map[*server]verdict.Side{base: verdict.SideGood, head: verdict.SideBad} {
 		var records []*runrecord.Record
-		for pair := range culprit.StepPairs + 1 {
+		for pair := range verdict.StepPairs + 1 {
 			records = append(records, round(twoArms(), pair, base, commit)...)
 		}
 		pairs, err := pairing.Pairs(records)

@@ -10,7 +10,6 @@ import (
 	"felix/analysis/internal/load"
 	"felix/internal/cli"
 	"felix/internal/judge/gate"
-	"felix/internal/judge/gatefile"
 	"felix/internal/judge/rank"
 	"felix/internal/record/store"
 	"felix/internal/session/lookup"
@@ -31,7 +30,7 @@ func Judge(resultsDir, name, gateFile string, say func(string, ...any)) (gate.Re
 	}
 	spec := experiment.Spec
 	if gateFile != "" {
-		g, err := gatefile.Find(gateFile, presets.GateNamed, time.Now())
+		g, err := gate.FindFile(gateFile, presets.GateNamed, time.Now())
 		if err != nil {
 			return nil, &cli.UsageError{Err: err, Hint: "see the example presets/gate.yml"}
 		}

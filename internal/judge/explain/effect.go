@@ -29,7 +29,7 @@ func (e *Effect) setJudged(judged []verdict.MetricResult) {
 }
 
 // isLasting reports whether only a long run has the metric. It is about 0 in a sound server, and so has no ratio.
-func (e *Effect) isLasting() bool { return pairing.LastingFloor(e.Metric) > 0 }
+func (e *Effect) isLasting() bool { return pairing.SoakFloor(e.Metric) > 0 }
 
 // isOfMemory reports whether the metric is an amount of memory, or its growth.
 func isOfMemory(m runrecord.Metric) bool {

@@ -35,7 +35,7 @@ func TestAFailureOfTheLongCaseIsNotContradicted(t *testing.T) {
 		trials := pairs(20, trial(10.2e6, 0), trial(12.8e6, tt.head))
 		trials.KnownWorse = []runrecord.Metric{tt.metric}
 		trials.Judged = []verdict.MetricResult{{
-			Metric: tt.metric, Unit: tt.metric.Unit(), Outcome: verdict.Fail, HeadMedian: verdict.Number(tt.head), Ratio: 5, Yardstick: tt.head / 4,
+			Metric: tt.metric, Unit: tt.metric.Unit(), Outcome: verdict.Fail, HeadMedian: verdict.Number(tt.head), Ratio: 5, Denominator: tt.head / 4,
 		}}
 		got := text(t, explain.Explain("base", "head", []explain.Trials{trials}))
 		for _, want := range tt.want {

@@ -5,6 +5,6 @@
 // judges their saved records again.
 //
 // An Experiment is the session's ab.json. Judge turns it and the records into a Result, and Explain into an explanation.
-// Package gatefile reads the rules from the user's YAML, and package verdicts prints a Result. Package verdict has the
+// A File holds the rules from the user's YAML. Package verdicts prints a Result. Package verdict has the
 // statistics, and defines arm, pair, case and look.
 package gate

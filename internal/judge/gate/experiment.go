@@ -12,7 +12,6 @@ import (
 	"slices"
 
 	"felix/internal/judge/pairing"
-	"felix/internal/judge/precision"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/deployment"
 	"felix/internal/plan/grid"
@@ -55,7 +54,7 @@ type Experiment struct {
 	Spec verdict.Spec `json:"spec"` // its rules
 
 	// Within asks for more pairs until the main ratio of each case, or each ratio to the best server, is known that closely.
-	Within precision.Goal `json:"within,omitempty"`
+	Within Goal `json:"within,omitempty"`
 
 	// How the trials are run.
 	Seed uint64 `json:"seed"` // decides which arm runs first in each pair of trials

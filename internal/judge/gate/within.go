@@ -7,8 +7,6 @@ import (
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
-	"felix/internal/judge/precision"
-	"felix/internal/judge/scout"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
@@ -19,8 +17,8 @@ import (
 
 // Amounts says by how much head differs from base, in a session with Experiment.Within.
 type Amounts struct {
-	Goal  precision.Goal `json:"goal"`
-	Cases []Amount       `json:"cases"`
+	Goal  Goal     `json:"goal"`
+	Cases []Amount `json:"cases"`
 }
 
 // Amount is the change in the main figure of one case.
@@ -61,7 +59,7 @@ func (x *Experiment) withAmounts(t TwoArms, cases []pairing.PairedCase) TwoArms 
 			continue
 		}
 		if slices.ContainsFunc(t.Scouts, func(s verdict.Scout) bool {
-			return s.Case == c.Name && (x.Spec.Scouting || s.Lasts > 0 || s.State == scout.LeftOut)
+			return s.Case == c.Name && (x.Spec.Scouting || s.Lasts > 0 || s.State == verdict.ScoutLeftOut)
 		}) {
 			continue
 		}

@@ -44,8 +44,8 @@ func Read(pairs []*Pair, figure func(*runrecord.Record) float64) (v Values) {
 //
 // Nothing is corrected for the speed of the machine. The random order makes pairs fair, and a side's own load moves the speed check.
 func Judged(pairs []*Pair, m runrecord.Metric) Values {
-	if LastingFloor(m) > 0 {
-		return lasting(pairs, m)
+	if SoakFloor(m) > 0 {
+		return soak(pairs, m)
 	}
 	figure := m.Judged
 	if ClientDelaysIn(pairs, m).Found() {

@@ -5,19 +5,19 @@ import (
 
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/estimate"
-	"felix/internal/judge/precision"
+	"felix/internal/judge/gate"
 	"felix/internal/small/phrase"
 )
 
 // Within says whether the ratios to the first server are known as closely as gate.Experiment.Within asks.
 type Within struct {
-	Goal       precision.Goal `json:"goal"`
-	Unmet      []string       `json:"unmet,omitempty"`       // the servers whose ratios are not
-	MoreRounds int            `json:"more_rounds,omitempty"` // that these are likely to need
+	Goal       gate.Goal `json:"goal"`
+	Unmet      []string  `json:"unmet,omitempty"`       // the servers whose ratios are not
+	MoreRounds int       `json:"more_rounds,omitempty"` // that these are likely to need
 }
 
 // pursue keeps the ranking open until the goal, if there is one, is met or given up.
-func (r *Ranking) pursue(goal precision.Goal) {
+func (r *Ranking) pursue(goal gate.Goal) {
 	if goal == 0 || len(r.Ranked()) < 2 {
 		return
 	}

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"felix/internal/judge/pairing"
-	"felix/internal/judge/scout"
 	"felix/internal/record/runrecord"
 )
 
@@ -37,10 +36,10 @@ func (s *Spec) gatedIn(c *pairing.PairedCase) []runrecord.Metric {
 		return slices.ContainsFunc(c.Pairs, func(p pairing.Pair) bool { return !p.Discarded && has(p.Base) && has(p.Head) })
 	}
 	if s.isLong(c.Case.Key) {
-		return scout.LongMetrics
+		return LongMetrics
 	}
 	if s.isScout(c.Case.Key) {
-		return scout.MetricsIn(c)
+		return scoutMetricsIn(c)
 	}
 	gated := s.Gated(&c.Case)
 	if !inSomePair(func(r *runrecord.Record) bool { return r != nil && !runrecord.AckP50.Unobtainable(r) }) {

@@ -5,7 +5,6 @@ import (
 
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/pairing"
-	"felix/internal/judge/scout"
 	"felix/internal/record/runrecord"
 )
 
@@ -64,7 +63,7 @@ func (v *Verdict) addEvidence(s *Spec, allCases []pairing.PairedCase, faults Fau
 	}
 	for i := range v.Scouts {
 		if listed := &v.Scouts[i]; slices.ContainsFunc(faults, func(f Fault) bool { return f.Case == listed.Case && f.Head > 0 }) {
-			listed.State = scout.Promoted
+			listed.State = ScoutPromoted
 		}
 	}
 	v.Notes = append(faults.mended(), v.Notes...)

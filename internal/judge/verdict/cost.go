@@ -3,7 +3,6 @@ package verdict
 import (
 	"slices"
 
-	"felix/internal/judge/scout"
 	"felix/internal/record/runrecord"
 )
 
@@ -21,7 +20,7 @@ func (s *Spec) isOnCost(key string) bool { return slices.Contains(s.Cost, key) }
 // mainMetrics returns the GatedMetrics of a case.
 func (s *Spec) mainMetrics(c *runrecord.Case) []runrecord.Metric {
 	if s.isScout(c.Key) {
-		return scout.Metrics(c)
+		return scoutMetrics(c)
 	}
 	if s.isOnCost(c.Key) && len(s.Metrics) == 0 {
 		return GatedMetrics(costMetrics, c)

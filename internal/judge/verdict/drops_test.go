@@ -10,7 +10,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/judge/pairing"
-	"felix/internal/judge/scout"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -43,7 +42,7 @@ func inTurn(c runrecord.Case, base, head []burst) []pairing.PairedCase {
 func scouting(t *testing.T, c runrecord.Case) verdict.Spec {
 	t.Helper()
 	spec := builtInSpec(t)
-	spec.Scouts = []scout.Load{{Name: "production", Case: c.Key, Keys: []string{c.Key}}}
+	spec.Scouts = []verdict.ScoutLoad{{Name: "production", Case: c.Key, Keys: []string{c.Key}}}
 	return spec
 }
 

@@ -24,7 +24,7 @@ func RatioOf(m runrecord.Metric, worse float64) float64 {
 func (r *MetricResult) Change() contrast.Change {
 	c := contrast.Within(r.Ratio, r.Low, r.High)
 	c.Base, c.Head, c.Unit = float64(r.BaseMedian), float64(r.HeadMedian), r.Metric.UnitForPeople()
-	c.HigherIsBetter, c.AsMeasured = r.Metric.HigherIsBetter(), r.IsLasting()
+	c.HigherIsBetter, c.AsMeasured = r.Metric.HigherIsBetter(), r.IsSoak()
 	c.Significant = r.ExceedsMargin() || r.Finding == contrast.Better || r.Finding == contrast.Worse
 	return c
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"felix/internal/judge/culprit"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
@@ -106,7 +105,7 @@ func TestBrokenHeads(t *testing.T) {
 			if v.Faults.InHead() && v.Reasons[0].Code != verdict.CodeFault {
 				t.Errorf("the faults do not come first: %q", v.Reasons)
 			}
-			if _, found := culprit.RegressionOf(&v); found != (tt.exit == 1) {
+			if _, found := verdict.RegressionOf(&v); found != (tt.exit == 1) {
 				t.Errorf("a bisection finds a regression: %v", found)
 			}
 		})

@@ -6,7 +6,6 @@ import (
 
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/pairing"
-	"felix/internal/judge/scout"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 )
@@ -123,7 +122,7 @@ func (j *judge) setOutcomes() {
 		r := &j.Limits[i]
 		e := j.caseNamed(r.Case)
 		if r.held != nil {
-			r.Outcome = note(e, *r.held == evidence.Bad && r.N >= scout.AgreeingPairs, *r.held == evidence.Good)
+			r.Outcome = note(e, *r.held == evidence.Bad && r.N >= agreeingPairs, *r.held == evidence.Good)
 			continue
 		}
 		r.Outcome = note(e, s.significant(r.PBeyond), s.provesPass(r.PWithin, r.N, s.isExhausted(e)))
@@ -154,7 +153,7 @@ func (j *judge) setOutcomes() {
 	}
 }
 
-func failedInLongCase(r MetricResult) bool { return r.IsLasting() && r.Outcome == Fail }
+func failedInLongCase(r MetricResult) bool { return r.IsSoak() && r.Outcome == Fail }
 
 // passes reports whether a metric that has not failed may stop.
 func (j *judge) passes(e *examinedCase, r *MetricResult) bool {
@@ -193,7 +192,7 @@ func (j *judge) withdrawFindings() {
 // addShownMetrics adds the metrics that are printed but not judged.
 func (j *judge) addShownMetrics(e *examinedCase) {
 	for _, m := range runrecord.Metrics() {
-		unwanted := isMemory(m) && !j.spec.Memory || m == runrecord.AckP50 && !j.spec.Acks || pairing.LastingFloor(m) > 0
+		unwanted := isMemory(m) && !j.spec.Memory || m == runrecord.AckP50 && !j.spec.Acks || pairing.SoakFloor(m) > 0
 		tested := slices.ContainsFunc(j.Metrics, func(r MetricResult) bool { return r.Case == e.paired.Name && r.Metric == m })
 		if slices.Contains(e.gated, m) || tested || unwanted || !m.Info().Meaningful(&e.paired.Case) {
 			continue

@@ -9,7 +9,6 @@ import (
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
-	"felix/internal/judge/scout"
 	"felix/internal/judge/stat"
 	"felix/internal/plan/crowded"
 	"felix/internal/plan/runsize"
@@ -54,7 +53,7 @@ func (j *judge) finish() {
 	j.addSlowModeReasons()
 	j.concludeObscured()
 	j.concludeScouts()
-	onlyLong := len(j.Metrics) == 0 && slices.ContainsFunc(j.Scouts, func(s Scout) bool { return s.Lasts > 0 && s.State == scout.Clear })
+	onlyLong := len(j.Metrics) == 0 && slices.ContainsFunc(j.Scouts, func(s Scout) bool { return s.Lasts > 0 && s.State == ScoutClear })
 	if j.Outcome == Pass && onlyLong {
 		j.Reasons = append(j.Reasons, Reason{Code: CodePassed}.Saying("nothing is proved, but the long case does not look worse"))
 	} else if j.Outcome == Pass && len(j.Metrics) == 0 {
@@ -100,7 +99,7 @@ func (j *judge) endUndecided() {
 func (j *judge) strictestLevel() float64 { return j.Level / float64(j.Tests*j.comparisons) }
 
 func (j *judge) strictestLevelOf(r *MetricResult) float64 {
-	if r.IsLasting() {
+	if r.IsSoak() {
 		return j.spec.longLevel()
 	}
 	return j.strictestLevel()

@@ -6,7 +6,6 @@ import (
 
 	"felix/internal/judge/absolute"
 	"felix/internal/judge/evidence"
-	"felix/internal/judge/scout"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 )
@@ -77,7 +76,7 @@ func (j *judge) holdLimitsOfLong(e *examinedCase) {
 		held, shown := l.Hold(heads)
 		if held == evidence.NoAnswer {
 			about := Reason{Code: CodeNotJudged, Case: e.paired.Name, Metric: l.Metric}
-			j.leaveOut(e, about.Saying("limit %s: %s", l.Text, shown), false, len(heads) > scout.AgreeingPairs)
+			j.leaveOut(e, about.Saying("limit %s: %s", l.Text, shown), false, len(heads) > agreeingPairs)
 			continue
 		}
 		slope := l.MedianSlope(heads)

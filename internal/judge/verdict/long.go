@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"felix/internal/judge/pairing"
-	"felix/internal/judge/scout"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
 )
@@ -18,8 +17,8 @@ import (
 const PairsToFailLong = 5
 
 // longLoad returns the long case with the given name, or nil if that is none.
-func (s *Spec) longLoad(caseName string) *scout.Load {
-	if i := slices.IndexFunc(s.Scouts, func(l scout.Load) bool { return l.IsLong() && l.Case == caseName }); i >= 0 {
+func (s *Spec) longLoad(caseName string) *ScoutLoad {
+	if i := slices.IndexFunc(s.Scouts, func(l ScoutLoad) bool { return l.IsLong() && l.Case == caseName }); i >= 0 {
 		return &s.Scouts[i]
 	}
 	return nil
@@ -29,7 +28,7 @@ func (s *Spec) longLoad(caseName string) *scout.Load {
 func (s *Spec) IsLongCase(caseName string) bool { return s.longLoad(caseName) != nil }
 
 func (s *Spec) isLong(key string) bool {
-	return slices.ContainsFunc(s.Scouts, func(l scout.Load) bool { return l.IsLong() && slices.Contains(l.Keys, key) })
+	return slices.ContainsFunc(s.Scouts, func(l ScoutLoad) bool { return l.IsLong() && slices.Contains(l.Keys, key) })
 }
 
 func (s *Spec) longCases() (n int) {
@@ -43,7 +42,7 @@ func (s *Spec) longCases() (n int) {
 
 // longLevel returns the significance level of each test of a long case.
 func (s *Spec) longLevel() float64 {
-	return longOfAlpha * s.Alpha / float64(s.longCases()*len(scout.LongMetrics))
+	return longOfAlpha * s.Alpha / float64(s.longCases()*len(LongMetrics))
 }
 
 // addLong adds the results of the long cases. The p-values are scaled to the level of the other metrics.
@@ -60,8 +59,8 @@ func (j *judge) addLong() {
 				continue
 			}
 			r := j.spec.testMetric(e, &values)
-			measured := pairing.LastingIn(e.validPairs, m)
-			r.BaseMedian, r.HeadMedian, r.Yardstick = Number(measured.Base), Number(measured.Head), measured.Yardstick
+			measured := pairing.SoakIn(e.validPairs, m)
+			r.BaseMedian, r.HeadMedian, r.Denominator = Number(measured.Base), Number(measured.Head), measured.Denominator
 			r.PWorse, r.pBetterRaw, r.pBetter = min(1, r.PWorseRaw*Number(j.spec.level()/j.spec.longLevel())), 1, 1
 			j.Metrics = append(j.Metrics, r)
 		}
@@ -75,7 +74,7 @@ func (j *judge) addUnseen(e *examinedCase, m runrecord.Metric) {
 	about := Reason{Code: CodeNotJudged, Case: e.paired.Name, Metric: m}
 	j.scoutOf(e).Unseen = append(j.scoutOf(e).Unseen, m)
 	j.Notes = append(j.Notes, about.Saying("%s: %s", m, why))
-	if about.Code = CodeOpen; mayComeBack && len(e.validPairs) < scout.AgreeingPairs && !j.spec.mayBeMissing(e.paired.Name, m) {
+	if about.Code = CodeOpen; mayComeBack && len(e.validPairs) < agreeingPairs && !j.spec.mayBeMissing(e.paired.Name, m) {
 		e.flaws = append(e.flaws, about.Saying("%s: %s", m, why))
 	}
 }
@@ -110,49 +109,49 @@ func (j *judge) wantedLong() (cases []string) {
 	return cases
 }
 
-// IsLasting reports whether the result is of a metric that only a long case judges.
-func (r *MetricResult) IsLasting() bool { return r.Yardstick > 0 }
+// IsSoak reports whether the result is of a metric that only a long case judges.
+func (r *MetricResult) IsSoak() bool { return r.Denominator > 0 }
 
 // beyondBase converts a share by which such a metric is worse, such as a margin, to the amount that head then has more than base.
 func (r *MetricResult) beyondBase(worse float64) string {
-	return phrase.Quantity(r.Unit, worse*r.Yardstick)
+	return phrase.Quantity(r.Unit, worse*r.Denominator)
 }
 
-// lastingWords returns what such a metric says of both sides, as the format and the arguments of a Reason.
-func (r *MetricResult) lastingWords() (format string, args []any) {
+// soakWords returns what such a metric says of both sides, as the format and the arguments of a Reason.
+func (r *MetricResult) soakWords() (format string, args []any) {
 	what := map[runrecord.Metric]string{
 		runrecord.Stalls:    "the server stalls for",
 		runrecord.RSSGrowth: "the server's memory grows by",
 		runrecord.P50Growth: "the median latency grows by",
 	}[r.Metric]
-	unit := phrase.UnitOf(r.Unit, max(r.Yardstick, float64(r.HeadMedian)))
+	unit := phrase.UnitOf(r.Unit, max(r.Denominator, float64(r.HeadMedian)))
 	return "%s %s in %s and %s in %s", []any{what, unit.Text(float64(r.HeadMedian)), HeadSide, unit.Text(float64(r.BaseMedian)), BaseSide}
 }
 
 // Sentence puts the result into words without its case, as "the p50 is 35.4 % higher".
 func (r *MetricResult) Sentence() string {
-	if r.IsLasting() {
-		format, args := r.lastingWords()
+	if r.IsSoak() {
+		format, args := r.soakWords()
 		return Reason{}.Saying(format, args...).String()
 	}
 	return fmt.Sprintf("the %s is %s", r.Metric.Info().PlainName, r.Change().Words())
 }
 
-// WouldSuspect returns how much more than base head must have of a metric that IsLasting, to look worse.
+// WouldSuspect returns how much more than base head must have of a metric that IsSoak, to look worse.
 func (r *MetricResult) WouldSuspect() string { return r.beyondBase((r.FailMargin + r.PassMargin) / 2) }
 
-// worseAnywhere returns Worse, or what a quiet machine would make of a metric that IsLasting, if that is more.
+// worseAnywhere returns Worse, or what a quiet machine would make of a metric that IsSoak, if that is more.
 func (r *MetricResult) worseAnywhere() float64 {
-	if !r.IsLasting() {
+	if !r.IsSoak() {
 		return float64(r.Worse)
 	}
 	base := max(0, float64(r.BaseMedian))
-	return max(float64(r.Worse), (float64(r.HeadMedian)-base)/max(base, pairing.LastingFloor(r.Metric)))
+	return max(float64(r.Worse), (float64(r.HeadMedian)-base)/max(base, pairing.SoakFloor(r.Metric)))
 }
 
 // failsBeyond words the fail margin.
 func (r *MetricResult) failsBeyond() string {
-	if r.IsLasting() {
+	if r.IsSoak() {
 		return r.beyondBase(r.FailMargin) + " apart"
 	}
 	return MarginText(r.Metric, r.FailMargin)

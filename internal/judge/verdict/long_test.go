@@ -9,9 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"felix/internal/judge/culprit"
 	"felix/internal/judge/pairing"
-	"felix/internal/judge/scout"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
@@ -44,7 +42,7 @@ func (l life) set(r *runrecord.Record) {
 // addLong gives the spec a long case, and returns its pairs, in which nothing stalls or grows.
 func addLong(spec *verdict.Spec) *pairtest.Simulated {
 	c := pairtest.Resolved(workload.Case{Payload: 256, Batch: 1, Rate: 1000, Arrival: workload.ArrivalPoisson})
-	spec.Scouts = append(spec.Scouts, scout.Load{Name: "long", Case: c.Key, Keys: []string{c.Key}, Lasts: longTrial})
+	spec.Scouts = append(spec.Scouts, verdict.ScoutLoad{Name: "long", Case: c.Key, Keys: []string{c.Key}, Lasts: longTrial})
 	return pairtest.NewSimulated(verdict.DefaultMaxPairs, c).Each(func(_ int, p *pairing.Pair) {
 		life{}.set(p.Base)
 		life{}.set(p.Head)
@@ -61,14 +59,14 @@ func TestWhatBecomesOfTheLongCase(t *testing.T) {
 	const always = verdict.DefaultMaxPairs
 	type result struct {
 		Outcome            verdict.Outcome
-		State              scout.State
+		State              verdict.ScoutState
 		Pairs, ProvedPairs int
 		Unseen             []runrecord.Metric
 	}
 	clear := func(pairs int, unseen ...runrecord.Metric) result {
-		return result{verdict.Pass, scout.Clear, pairs, 12, unseen}
+		return result{verdict.Pass, verdict.ScoutClear, pairs, 12, unseen}
 	}
-	failed, sound, behind := result{verdict.Fail, scout.Promoted, verdict.PairsToFailLong, 1, nil}, life{}.set, pairtest.Finds(finding.CodeDrainTooSlow)
+	failed, sound, behind := result{verdict.Fail, verdict.ScoutPromoted, verdict.PairsToFailLong, 1, nil}, life{}.set, pairtest.Finds(finding.CodeDrainTooSlow)
 	elsewhere := func(r *runrecord.Record) { r.Growth.Memory.Slope = nil }
 	for _, tt := range []struct {
 		name       string
@@ -87,7 +85,7 @@ func TestWhatBecomesOfTheLongCase(t *testing.T) {
 		{"a leak of both", leaks.set, leaks.set, always, clear(1), ""},
 		{"a pause of both", pauses.set, pauses.set, always, clear(1), ""},
 		{"a leak that is mended", leaks.set, sound, always, clear(1), ""},
-		{"a leak that has tripled", leaks.set, life{mb: 3.5}.set, always, result{verdict.Fail, scout.Promoted, 5, 1, nil}, "3.50 MB/min in head"},
+		{"a leak that has tripled", leaks.set, life{mb: 3.5}.set, always, result{verdict.Fail, verdict.ScoutPromoted, 5, 1, nil}, "3.50 MB/min in head"},
 		{"base gives memory back", life{mb: -5}.set, sound, always, clear(1), ""},
 		{"heaps that fill unevenly", life{mb: 2, mbDoubt: 20}.set, life{mb: 14, mbDoubt: 20}.set, always, clear(1), ""},
 		{"an erratic head hides no leak", sound, life{mb: 1, mbDoubt: 20}.set, always, failed, "memory grows"},
@@ -98,8 +96,8 @@ func TestWhatBecomesOfTheLongCase(t *testing.T) {
 		{"only base warms up", life{us: -40}.set, sound, always, clear(2, runrecord.P50Growth), "the latency has fallen"},
 		{"a server elsewhere", elsewhere, elsewhere, always, clear(1, runrecord.RSSGrowth), "the server's memory is unknown"},
 		{"an older bench", func(r *runrecord.Record) { r.Growth = nil }, sound, always,
-			result{verdict.Pass, scout.LeftOut, 1, 12, scout.LongMetrics}, "a latencydemo that records it"},
-		{"too much for both", behind, behind, always, result{verdict.Pass, scout.LeftOut, 1, 12, nil}, ""},
+			result{verdict.Pass, verdict.ScoutLeftOut, 1, 12, verdict.LongMetrics}, "a latencydemo that records it"},
+		{"too much for both", behind, behind, always, result{verdict.Pass, verdict.ScoutLeftOut, 1, 12, nil}, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			spec := thoroughSpec(t)
@@ -172,12 +170,12 @@ func TestBisectionOfTheLongCase(t *testing.T) {
 		return cases
 	}
 	v := verdict.Gate(spec, withHead(leaks))
-	found, _ := culprit.RegressionOf(&v)
+	found, _ := verdict.RegressionOf(&v)
 	if err := found.Check(); err != nil {
 		t.Fatal(err)
 	}
-	for head, want := range map[life]culprit.Side{{}: culprit.SideGood, leaks: culprit.SideBad} {
-		if side, seen := found.SideOf(withHead(head), culprit.StepLevel(16)); side != want {
+	for head, want := range map[life]verdict.Side{{}: verdict.SideGood, leaks: verdict.SideBad} {
+		if side, seen := found.SideOf(withHead(head), verdict.StepLevel(16)); side != want {
 			t.Errorf("%+v: %v (%s), want %v", head, side, seen, want)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 
 	"felix/internal/judge/absolute"
 	"felix/internal/judge/pairing"
-	"felix/internal/judge/scout"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -92,7 +91,7 @@ func TestDelaysOfOneSideAreItsOwn(t *testing.T) {
 	always, never := every(1), func(int) bool { return false }
 	proved := func(*verdict.Spec) {}
 	scouted := func(s *verdict.Spec) {
-		s.Scouts = []scout.Load{{Name: "tail", Case: tailCase.Key, Keys: []string{tailCase.Key}}}
+		s.Scouts = []verdict.ScoutLoad{{Name: "tail", Case: tailCase.Key, Keys: []string{tailCase.Key}}}
 	}
 	limited := func(s *verdict.Spec) {
 		s.Metrics = []runrecord.Metric{runrecord.P50, runrecord.DeliveredBytesPerSec}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"felix/internal/judge/gatefile"
+	"felix/internal/judge/gate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
@@ -20,7 +20,7 @@ func thoroughSpec(t *testing.T) verdict.Spec {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g, err := gatefile.Parse("thorough.yml", text, time.Now())
+	g, err := gate.ParseFile("thorough.yml", text, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"felix/internal/judge/scout"
 	"felix/internal/judge/stat"
 )
 
@@ -46,7 +45,7 @@ func (j *judge) mostUrgent() (cases []string, alone bool) {
 	const large = 3 // pass margins
 	scouts := j.unmeasuredScouts()
 	for i := range j.cases { // scouts that share their servers also share those of their second pairs
-		if e := &j.cases[i]; e.scouted && e.open && len(e.pairs) < scout.AgreeingPairs && scout.SharesServer(e.paired) {
+		if e := &j.cases[i]; e.scouted && e.open && len(e.pairs) < agreeingPairs && sharesServer(e.paired) {
 			scouts = append(scouts, e.paired.Name)
 		}
 	}
@@ -61,7 +60,7 @@ func (j *judge) mostUrgent() (cases []string, alone bool) {
 		margins := math.Log1p(float64(r.Worse)) / math.Log1p(r.PassMargin)
 		suspect := margins > large || margins > 1 && len(scouts) == 0
 		if e.scouted {
-			suspect = len(scouts) == 0 || !scout.SharesServer(e.paired)
+			suspect = len(scouts) == 0 || !sharesServer(e.paired)
 		}
 		if suspect && r.Outcome == Continue && !j.spec.hasWaitedFor(e) && margins > most {
 			worst, most = r.Case, margins
@@ -110,8 +109,8 @@ func (j *judge) rest() *Rest {
 
 // likelyPairs estimates how many pairs a case will have when it is decided, if its metrics go on as they have begun.
 func (j *judge) likelyPairs(e *examinedCase) int {
-	const usualInSlices = 9                                                // a sustained rate is noisy, which one pair does not show
-	if e.scouted && (len(e.validPairs) < scout.AgreeingPairs || !e.open) { // most suspicions end there
+	const usualInSlices = 9                                          // a sustained rate is noisy, which one pair does not show
+	if e.scouted && (len(e.validPairs) < agreeingPairs || !e.open) { // most suspicions end there
 		return max(FewestScoutPairs(&e.paired.Case.Case), len(e.pairs)+1)
 	}
 	if e.isLong {

@@ -5,18 +5,17 @@ import (
 	"time"
 
 	"felix/internal/judge/pairing"
-	"felix/internal/judge/scout"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
 )
 
 // Scout says what has become of one of Spec.Scouts.
 type Scout struct {
-	Name  string      `json:"name"`
-	Case  string      `json:"cell"`
-	State scout.State `json:"state"`
-	Pairs int         `json:"pairs"`
-	Why   string      `json:"why,omitempty"` // it was left out
+	Name  string     `json:"name"`
+	Case  string     `json:"cell"`
+	State ScoutState `json:"state"`
+	Pairs int        `json:"pairs"`
+	Why   string     `json:"why,omitempty"` // it was left out
 
 	Lasts time.Duration `json:"lasts_ns,omitempty"` // how long a trial of a long case measures; 0 for any other scout
 
@@ -27,15 +26,15 @@ type Scout struct {
 }
 
 func (s *Spec) isScout(key string) bool {
-	return slices.ContainsFunc(s.Scouts, func(l scout.Load) bool { return slices.Contains(l.Keys, key) })
+	return slices.ContainsFunc(s.Scouts, func(l ScoutLoad) bool { return slices.Contains(l.Keys, key) })
 }
 
 // OnlyScouts reports whether the gate scouts the case, and does not prove it.
 func (s *Spec) OnlyScouts(c *runrecord.Case) bool {
-	return slices.ContainsFunc(s.Scouts, func(l scout.Load) bool { return !s.proves(l) && slices.Contains(l.Keys, c.Key) })
+	return slices.ContainsFunc(s.Scouts, func(l ScoutLoad) bool { return !s.proves(l) && slices.Contains(l.Keys, c.Key) })
 }
 
-func (s *Spec) proves(l scout.Load) bool { return !l.IsLong() && (l.Proved || !s.Scouting) }
+func (s *Spec) proves(l ScoutLoad) bool { return !l.IsLong() && (l.Proved || !s.Scouting) }
 
 // marginOf is marginIn for a case that may be a scout.
 func (s *Spec) marginOf(e *examinedCase, m runrecord.Metric) Margin {
@@ -49,14 +48,14 @@ func (s *Spec) marginOf(e *examinedCase, m runrecord.Metric) Margin {
 	if !ok {
 		own = Margin{Fail: s.FailMargin, Pass: s.PassMargin}
 	}
-	fail, pass := scout.LeastMargins(&e.paired.Case.Case, m)
+	fail, pass := leastScoutMargins(&e.paired.Case.Case, m)
 	return Margin{Fail: max(own.Fail, fail), Pass: max(own.Pass, pass)}
 }
 
 // bearingEvidence returns the cases whose faults and anomalies count.
 func (s *Spec) bearingEvidence(cases []pairing.PairedCase) []pairing.PairedCase {
 	return slices.DeleteFunc(slices.Clone(cases), func(c pairing.PairedCase) bool {
-		return s.isScout(c.Case.Key) && scout.WhyLeftOut(&c) != "" && !scout.HasOwnFault(&c)
+		return s.isScout(c.Case.Key) && whyLeftOut(&c) != "" && !hasOwnFault(&c)
 	})
 }
 
@@ -67,10 +66,10 @@ func (j *judge) listScouts(all []pairing.PairedCase) []pairing.PairedCase {
 		listed := Scout{Name: load.Name, Case: load.Case, Lasts: load.Lasts}
 		if i := slices.IndexFunc(all, func(c pairing.PairedCase) bool { return c.Name == load.Case }); i >= 0 {
 			listed.Pairs = len(all[i].Complete())
-			if why := scout.WhyLeftOut(&all[i]); why != "" {
-				listed.State, listed.Why = scout.LeftOut, pairing.Base+": "+why
+			if why := whyLeftOut(&all[i]); why != "" {
+				listed.State, listed.Why = ScoutLeftOut, pairing.Base+": "+why
 			}
-			if listed.Pairs == 0 || listed.State == scout.LeftOut {
+			if listed.Pairs == 0 || listed.State == ScoutLeftOut {
 				all = slices.Delete(all, i, i+1)
 			}
 		}
@@ -118,14 +117,14 @@ func (s *Spec) mayHideWorse(e *examinedCase, m runrecord.Metric) bool {
 	if w := waiverOf(s, e.paired.Name, m); w != nil {
 		margin = w.widen(margin)
 	}
-	return !s.mayBeMissing(e.paired.Name, m) && scout.MayHideWorse(e.validPairs, m, margin.Fail, margin.Pass)
+	return !s.mayBeMissing(e.paired.Name, m) && delaysMayHideWorse(e.validPairs, m, margin.Fail, margin.Pass)
 }
 
 // concludeScouts says what has become of the scouts, and takes those that are clear out of what the gate has proved.
 func (j *judge) concludeScouts() {
 	j.Scouts = slices.DeleteFunc(j.Scouts, func(s Scout) bool {
-		proved := slices.ContainsFunc(j.spec.Scouts, func(l scout.Load) bool { return j.spec.proves(l) && l.Case == s.Case })
-		return proved && s.Pairs > 0 && s.State != scout.LeftOut
+		proved := slices.ContainsFunc(j.spec.Scouts, func(l ScoutLoad) bool { return j.spec.proves(l) && l.Case == s.Case })
+		return proved && s.Pairs > 0 && s.State != ScoutLeftOut
 	})
 	for i := range j.cases {
 		e := &j.cases[i]
@@ -136,14 +135,14 @@ func (j *judge) concludeScouts() {
 		own := slices.DeleteFunc(slices.Clone(j.Metrics), func(r MetricResult) bool { return !isOwn(r) })
 		switch flawless := len(e.flaws) == 0; {
 		case flawless && len(own) == 0:
-			listed.State, listed.Why = scout.LeftOut, "none of its metrics can be judged"
+			listed.State, listed.Why = ScoutLeftOut, "none of its metrics can be judged"
 		case flawless && !slices.ContainsFunc(own, func(r MetricResult) bool { return r.Outcome != Pass }):
-			listed.State, listed.Metrics = scout.Clear, own
+			listed.State, listed.Metrics = ScoutClear, own
 			j.Metrics, j.Shown = slices.DeleteFunc(j.Metrics, isOwn), slices.DeleteFunc(j.Shown, isOwn)
-		case len(e.validPairs) < scout.AgreeingPairs:
-			listed.State = scout.Suspected
+		case len(e.validPairs) < agreeingPairs:
+			listed.State = ScoutSuspected
 		default:
-			listed.State = scout.Promoted
+			listed.State = ScoutPromoted
 		}
 	}
 	if unmeasured := j.unmeasuredScouts(); len(unmeasured) > 0 && j.Outcome == Inconclusive {

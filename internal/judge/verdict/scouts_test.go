@@ -10,9 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"felix/internal/judge/culprit"
 	"felix/internal/judge/pairing"
-	"felix/internal/judge/scout"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
@@ -26,7 +24,7 @@ func addScouts(spec *verdict.Spec, n int) *pairtest.Simulated {
 	var cases []runrecord.Case
 	for i := range n {
 		c := pairtest.Resolved(workload.Case{Payload: 64 + i, Batch: 256, Load: workload.LoadSaturate})
-		cases, spec.Scouts = append(cases, c), append(spec.Scouts, scout.Load{Name: fmt.Sprint("scout ", i), Case: c.Key, Keys: []string{c.Key}})
+		cases, spec.Scouts = append(cases, c), append(spec.Scouts, verdict.ScoutLoad{Name: fmt.Sprint("scout ", i), Case: c.Key, Keys: []string{c.Key}})
 	}
 	return pairtest.NewSimulated(verdict.DefaultMaxPairs, cases...).Each(addServerCosts)
 }
@@ -46,7 +44,7 @@ func TestWhatBecomesOfAScout(t *testing.T) {
 	const always = verdict.DefaultMaxPairs
 	type result struct {
 		Outcome            verdict.Outcome
-		State              scout.State
+		State              verdict.ScoutState
 		Pairs, ProvedPairs int
 	}
 	sound, behind := dearer(1), pairtest.Finds(finding.CodeDrainTooSlow)
@@ -56,19 +54,19 @@ func TestWhatBecomesOfAScout(t *testing.T) {
 		upTo       int // the last pair that they change
 		want       result
 	}{
-		{"equal", sound, sound, always, result{verdict.Pass, scout.Clear, 1, 6}},
-		{"better", sound, dearer(0.5), always, result{verdict.Pass, scout.Clear, 1, 6}},
-		{"off once", sound, dearer(1.15), 1, result{verdict.Pass, scout.Clear, 2, 6}},
-		{"far off once", sound, dearer(5), 1, result{verdict.Pass, scout.Clear, 3, 6}},
-		{"off twice", sound, dearer(1.3), 2, result{verdict.Pass, scout.Clear, 5, 6}},
-		{"18 % dearer", sound, dearer(1.18), always, result{verdict.Fail, scout.Promoted, 6, 1}},
-		{"twice as dear", sound, dearer(2), always, result{verdict.Fail, scout.Promoted, 5, 1}},
-		{"head crashes", sound, pairtest.Crash, always, result{verdict.Fail, scout.Promoted, 5, 5}},
-		{"head loses once", sound, pairtest.Lose, 1, result{verdict.Inconclusive, scout.Promoted, 40, 6}},
-		{"too much for both", behind, behind, always, result{verdict.Pass, scout.LeftOut, 1, 6}},
-		{"too much for base, and head crashes", behind, pairtest.Crash, always, result{verdict.Inconclusive, scout.Promoted, 40, 6}},
-		{"base is disturbed once", pairtest.Disturb, sound, 1, result{verdict.Pass, scout.Clear, 2, 6}},
-		{"only head is never valid", sound, pairtest.Disturb, always, result{verdict.CannotJudge, scout.Unreached, 9, 6}},
+		{"equal", sound, sound, always, result{verdict.Pass, verdict.ScoutClear, 1, 6}},
+		{"better", sound, dearer(0.5), always, result{verdict.Pass, verdict.ScoutClear, 1, 6}},
+		{"off once", sound, dearer(1.15), 1, result{verdict.Pass, verdict.ScoutClear, 2, 6}},
+		{"far off once", sound, dearer(5), 1, result{verdict.Pass, verdict.ScoutClear, 3, 6}},
+		{"off twice", sound, dearer(1.3), 2, result{verdict.Pass, verdict.ScoutClear, 5, 6}},
+		{"18 % dearer", sound, dearer(1.18), always, result{verdict.Fail, verdict.ScoutPromoted, 6, 1}},
+		{"twice as dear", sound, dearer(2), always, result{verdict.Fail, verdict.ScoutPromoted, 5, 1}},
+		{"head crashes", sound, pairtest.Crash, always, result{verdict.Fail, verdict.ScoutPromoted, 5, 5}},
+		{"head loses once", sound, pairtest.Lose, 1, result{verdict.Inconclusive, verdict.ScoutPromoted, 40, 6}},
+		{"too much for both", behind, behind, always, result{verdict.Pass, verdict.ScoutLeftOut, 1, 6}},
+		{"too much for base, and head crashes", behind, pairtest.Crash, always, result{verdict.Inconclusive, verdict.ScoutPromoted, 40, 6}},
+		{"base is disturbed once", pairtest.Disturb, sound, 1, result{verdict.Pass, verdict.ScoutClear, 2, 6}},
+		{"only head is never valid", sound, pairtest.Disturb, always, result{verdict.CannotJudge, verdict.ScoutUnreached, 9, 6}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			spec := builtInSpec(t)
@@ -86,7 +84,7 @@ func TestWhatBecomesOfAScout(t *testing.T) {
 			if v.Outcome == verdict.Pass && slices.ContainsFunc(v.Metrics, func(r verdict.MetricResult) bool { return r.Case == name }) {
 				t.Error("the scout is among what was proved")
 			}
-			if found, _ := culprit.RegressionOf(&v); v.Outcome == verdict.Fail && found.Case != name {
+			if found, _ := verdict.RegressionOf(&v); v.Outcome == verdict.Fail && found.Case != name {
 				t.Errorf("a bisection would search %q", found.Case)
 			}
 		})
@@ -149,7 +147,7 @@ func TestStallOfTheMachineClearsNoTail(t *testing.T) {
 	type pair struct{ base, head tail }
 	type result struct {
 		Exit   int
-		State  scout.State
+		State  verdict.ScoutState
 		Pairs  int
 		Unseen []runrecord.Metric
 	}
@@ -162,20 +160,20 @@ func TestStallOfTheMachineClearsNoTail(t *testing.T) {
 		budget int    // pairs of the scout
 		want   result
 	}{
-		{"in the first pair", []pair{hidden, worse}, all, result{1, scout.Promoted, 6, nil}},
-		{"in the next two", []pair{worse, hidden, hidden, worse}, all, result{1, scout.Promoted, 7, nil}},
-		{"in the first three", []pair{hidden, hidden, hidden, worse}, all, result{1, scout.Promoted, 8, nil}},
-		{"in every pair", []pair{hidden}, all, result{3, scout.Promoted, all, p99}},
-		{"only ever in head", []pair{{usual, stalled}}, all, result{3, scout.Promoted, all, p99}},
-		{"of every message", []pair{{drowned, drowned}}, all, result{3, scout.Promoted, all, p99}},
-		{"until the budget ends", []pair{{stalled, stalled}}, 1, result{3, scout.Suspected, 1, p99}},
-		{"once, between equals", []pair{{usual, stalled}, equal}, all, result{0, scout.Clear, 2, nil}},
-		{"in every pair, between equals", []pair{{stalled, stalled}}, all, result{0, scout.Clear, 3, p99}},
-		{"by turns, between equals", []pair{{usual, stalled}, {usual, stalled}, {stalled, usual}}, all, result{0, scout.Clear, 4, p99}},
+		{"in the first pair", []pair{hidden, worse}, all, result{1, verdict.ScoutPromoted, 6, nil}},
+		{"in the next two", []pair{worse, hidden, hidden, worse}, all, result{1, verdict.ScoutPromoted, 7, nil}},
+		{"in the first three", []pair{hidden, hidden, hidden, worse}, all, result{1, verdict.ScoutPromoted, 8, nil}},
+		{"in every pair", []pair{hidden}, all, result{3, verdict.ScoutPromoted, all, p99}},
+		{"only ever in head", []pair{{usual, stalled}}, all, result{3, verdict.ScoutPromoted, all, p99}},
+		{"of every message", []pair{{drowned, drowned}}, all, result{3, verdict.ScoutPromoted, all, p99}},
+		{"until the budget ends", []pair{{stalled, stalled}}, 1, result{3, verdict.ScoutSuspected, 1, p99}},
+		{"once, between equals", []pair{{usual, stalled}, equal}, all, result{0, verdict.ScoutClear, 2, nil}},
+		{"in every pair, between equals", []pair{{stalled, stalled}}, all, result{0, verdict.ScoutClear, 3, p99}},
+		{"by turns, between equals", []pair{{usual, stalled}, {usual, stalled}, {stalled, usual}}, all, result{0, verdict.ScoutClear, 4, p99}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			spec, c := builtInSpec(t), tailCase
-			spec.Scouts, spec.Inconclusive = []scout.Load{{Name: "tail", Case: c.Key, Keys: []string{c.Key}}}, verdict.PassInconclusive
+			spec.Scouts, spec.Inconclusive = []verdict.ScoutLoad{{Name: "tail", Case: c.Key, Keys: []string{c.Key}}}, verdict.PassInconclusive
 			g := pairtest.NewSimulated(tt.budget, c).Each(func(i int, p *pairing.Pair) {
 				addServerCosts(i, p)
 				shareClients(p)
@@ -219,7 +217,7 @@ func TestTailOfReplies(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			spec, c := builtInSpec(t), pairtest.Resolved(workload.Case{Payload: 256, Reply: true, Inflight: 16})
-			spec.Scouts = []scout.Load{{Name: "replies", Case: c.Key, Keys: []string{c.Key}}}
+			spec.Scouts = []verdict.ScoutLoad{{Name: "replies", Case: c.Key, Keys: []string{c.Key}}}
 			g := pairtest.NewSimulated(verdict.DefaultMaxPairs, c).Each(func(i int, p *pairing.Pair) {
 				addServerCosts(i, p)
 				shareClients(p)
@@ -249,7 +247,7 @@ func TestHiddenLatencyThatLooksWorseIsNoPass(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			spec, c := tt.spec(t), pairtest.Resolved(workload.Case{Payload: 256, Fanout: 200, Load: workload.LoadOpen, Rate: 40})
-			spec.Scouts = []scout.Load{{Name: "wide", Case: c.Key, Keys: []string{c.Key}}}
+			spec.Scouts = []verdict.ScoutLoad{{Name: "wide", Case: c.Key, Keys: []string{c.Key}}}
 			g := pairtest.NewSimulated(verdict.DefaultMaxPairs, c).Each(func(i int, p *pairing.Pair) {
 				addServerCosts(i, p)
 				for r, ns := range map[*runrecord.Record]int64{p.Base: 5e6, p.Head: 5e6 * tt.ratio} {
@@ -266,7 +264,7 @@ func TestHiddenLatencyThatLooksWorseIsNoPass(t *testing.T) {
 }
 
 func TestOpenScoutIsNoPass(t *testing.T) {
-	for pairs, want := range []scout.State{scout.Unreached, scout.Suspected, scout.Promoted} {
+	for pairs, want := range []verdict.ScoutState{verdict.ScoutUnreached, verdict.ScoutSuspected, verdict.ScoutPromoted} {
 		spec := builtInSpec(t)
 		spec.Inconclusive = verdict.PassInconclusive
 		c := addScouts(&spec, 1).Each(func(_ int, p *pairing.Pair) { dearer(2)(p.Head) }).Cases[0]
@@ -291,9 +289,9 @@ func TestWaiverOfAScout(t *testing.T) {
 func TestProposedWaiversHoldOnAnotherMachine(t *testing.T) {
 	const plain, tail = "fanout=1 cpus=broker=0,pub=1 awake=on", "fanout=1 rate=2000 cpus=broker=0,pub=1"
 	spec := builtInSpec(t)
-	spec.Scouts = []scout.Load{{Name: "scout=tail", Case: tail}}
+	spec.Scouts = []verdict.ScoutLoad{{Name: "scout=tail", Case: tail}}
 	elsewhere := []string{"fanout=1 cpus=broker=2,pub=3", "fanout=10 cpus=broker=2,pub=3", "fanout=1 rate=2000 cpus=broker=2,pub=3"}
-	scouts := []scout.Load{{Name: "scout=tail", Case: elsewhere[2]}}
+	scouts := []verdict.ScoutLoad{{Name: "scout=tail", Case: elsewhere[2]}}
 	for failed, want := range map[string]string{plain: elsewhere[0], tail: elsewhere[2]} {
 		w := spec.WaiversFor([]verdict.MetricResult{{Case: failed, Metric: runrecord.P50, Worse: 0.4, Outcome: verdict.Fail}}, spec.Now)[0]
 		for _, name := range elsewhere {

@@ -7,7 +7,6 @@ import (
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
-	"felix/internal/judge/scout"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 )
@@ -27,7 +26,7 @@ type pairedValues struct {
 func valuesOf(e *examinedCase, m runrecord.Metric) pairedValues {
 	read := pairing.Judged
 	if e.isScout {
-		read = scout.Values
+		read = scoutValues
 	}
 	return pairedValues{read(e.validPairs, m), e.paired.Name, e.paired.Case.Key, m}
 }
@@ -138,7 +137,7 @@ func (s *Spec) testMetric(e *examinedCase, pv *pairedValues) MetricResult {
 			test(w.widen(margin))
 		}
 	}
-	r.looksWorse = r.Scouted && scout.LooksWorse(changes, r.FailMargin, r.PassMargin)
+	r.looksWorse = r.Scouted && looksWorse(changes, r.FailMargin, r.PassMargin)
 	return r
 }
 

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"felix/internal/judge/absolute"
-	"felix/internal/judge/scout"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/enum"
 )
@@ -45,7 +44,7 @@ type Spec struct {
 	Cost []string `json:"cost,omitempty"`
 
 	// Scouts are the extreme loads among the cases. They have metrics and margins of their own.
-	Scouts []scout.Load `json:"scouts,omitempty"`
+	Scouts []ScoutLoad `json:"scouts,omitempty"`
 	// Scouting lets the Scouts, the Guards and the sustained rates hold a pass up only while they look worse. Otherwise all of
 	// them must be proved.
 	Scouting bool `json:"scouting,omitempty"`
@@ -173,7 +172,7 @@ func (s *Spec) margin(m runrecord.Metric) Margin {
 func (s Spec) Tests(cases []runrecord.Case) (tests int, err error) {
 	limits, err := s.countLimits(cases)
 	cases = slices.DeleteFunc(slices.Clone(cases), func(c runrecord.Case) bool { return s.isScout(c.Key) })
-	tests = len(s.Scouts) * scout.MaxMetrics
+	tests = len(s.Scouts) * maxScoutMetrics
 	for i := range cases {
 		n := len(s.withoutAdded(s.Gated(&cases[i])))
 		if n == 0 {

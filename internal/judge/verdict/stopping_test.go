@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"felix/internal/judge/gatefile"
+	"felix/internal/judge/gate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/workload"
@@ -21,7 +21,7 @@ import (
 
 func builtInSpec(t *testing.T) verdict.Spec {
 	t.Helper()
-	g, err := gatefile.Parse(presets.GateFileName, presets.Gate(), time.Now())
+	g, err := gate.ParseFile(presets.GateFileName, presets.Gate(), time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}

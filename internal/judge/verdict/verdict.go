@@ -112,8 +112,8 @@ type MetricResult struct {
 
 	Reported bool `json:"reported,omitempty"` // the servers of both sides have told the figure themselves
 
-	// Yardstick is set in a long case, whose figures can be 0. Worse and the margins are then shares of it, and not of base.
-	Yardstick float64 `json:"yardstick,omitempty"`
+	// Denominator is set in a long case, whose figures can be 0. Worse and the margins are then shares of it, and not of base.
+	Denominator float64 `json:"yardstick,omitempty"`
 
 	// How large the change is.
 	BaseMedian Number `json:"base_median"` // over the N pairs
@@ -171,8 +171,8 @@ func (r *MetricResult) String() string { return r.reason(CodeRemark, "").String(
 // reason returns the figures of the metric, followed by more.
 func (r *MetricResult) reason(code Code, more string) Reason {
 	format, args := "%s is %s", []any{r.Metric.Label(), r.Change().String()}
-	if r.IsLasting() {
-		format, args = r.lastingWords()
+	if r.IsSoak() {
+		format, args = r.soakWords()
 	}
 	return Reason{Code: code, Case: r.Case, Metric: r.Metric}.Saying(format+", n=%d%s", append(args, r.N, more)...)
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"felix/internal/judge/absolute"
-	"felix/internal/judge/scout"
 	"felix/internal/plan/casekey"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -44,7 +43,7 @@ func (w *Waiver) widen(m Margin) Margin {
 }
 
 // Selects reports whether the waiver is meant for the case. Like those of a limit, its levels select no scout.
-func (w *Waiver) Selects(caseName string, scouts []scout.Load) bool {
+func (w *Waiver) Selects(caseName string, scouts []ScoutLoad) bool {
 	if w.At == "" {
 		return w.Case == caseName
 	}
@@ -58,8 +57,8 @@ func (w *Waiver) Selects(caseName string, scouts []scout.Load) bool {
 func (w *Waiver) covers(m runrecord.Metric) bool { return w.Metric.Label() == m.Label() }
 
 // scoutName returns "" for a case that is no scout.
-func scoutName(caseName string, scouts []scout.Load) string {
-	if i := slices.IndexFunc(scouts, func(l scout.Load) bool { return l.Case == caseName }); i >= 0 {
+func scoutName(caseName string, scouts []ScoutLoad) string {
+	if i := slices.IndexFunc(scouts, func(l ScoutLoad) bool { return l.Case == caseName }); i >= 0 {
 		return scouts[i].Name
 	}
 	return ""
@@ -144,7 +143,7 @@ func unneededWaivers(s *Spec, metrics []MetricResult) (notes []Reason) {
 		own := slices.DeleteFunc(slices.Clone(metrics), func(r MetricResult) bool { return !w.covers(r.Metric) || !w.Selects(r.Case, s.Scouts) })
 		switch {
 		case w.expiredAt(s.Now):
-		case len(own) == 0 && slices.ContainsFunc(s.Scouts, func(l scout.Load) bool { return w.Selects(l.Case, s.Scouts) }): // which has proved nothing
+		case len(own) == 0 && slices.ContainsFunc(s.Scouts, func(l ScoutLoad) bool { return w.Selects(l.Case, s.Scouts) }): // which has proved nothing
 		case len(own) == 0:
 			notes = append(notes, Reason{}.Saying("waiver of %s: the gate does not judge this metric: remove the waiver", w.name()))
 		case !slices.ContainsFunc(own, func(r MetricResult) bool { return !r.Unneeded }):
@@ -164,7 +163,7 @@ func (s *Spec) WaiversFor(metrics []MetricResult, measured time.Time) (waivers [
 	const ceilingStep, roomOfWatched = 0.05, 0.5
 	for i := range metrics {
 		r := &metrics[i]
-		wide := r.Watched || r.IsLasting()
+		wide := r.Watched || r.IsSoak()
 		failedBeside := func(other MetricResult) bool { return other.Case == r.Case && other.Outcome == Fail }
 		if failsNext := wide && r.looksWorse && slices.ContainsFunc(metrics, failedBeside); r.Outcome != Fail && !failsNext {
 			continue

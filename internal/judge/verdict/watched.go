@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"felix/internal/judge/pairing"
-	"felix/internal/judge/scout"
 	"felix/internal/record/runrecord"
 )
 
@@ -19,7 +18,7 @@ var watchedMargin = Margin{Fail: 1, Pass: 2}
 // SeveralTimesWorse reports whether two typical values of a watched metric raise a suspicion.
 func SeveralTimesWorse(m runrecord.Metric, base, head float64) bool {
 	margin, change := watchedMargin.aboveFloor(m.Info().Floor, min(base, head)), math.Log(m.Speed(base)/m.Speed(head))
-	return base > 0 && head > 0 && scout.LooksWorse([]float64{change}, margin.Fail, margin.Pass)
+	return base > 0 && head > 0 && looksWorse([]float64{change}, margin.Fail, margin.Pass)
 }
 
 // watchedIn returns the watched metrics of a case. Sides with different loads or systems have none, because they differ by design.
@@ -128,7 +127,7 @@ func (j *judge) setSideEffectsAside() {
 
 // CheckCanFail returns an error unless a gate can judge or watch m.
 func CheckCanFail(m runrecord.Metric) error {
-	if slices.Contains(runrecord.Metrics(), m) && m.Info().Exempt == "" || slices.Contains(scout.LongMetrics, m) {
+	if slices.Contains(runrecord.Metrics(), m) && m.Info().Exempt == "" || slices.Contains(LongMetrics, m) {
 		return nil
 	}
 	return CheckGateable(m)

@@ -8,9 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"felix/internal/judge/culprit"
 	"felix/internal/judge/pairing"
-	"felix/internal/judge/scout"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -58,7 +56,7 @@ func TestWatchedFigures(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			spec := builtInSpec(t)
-			spec.Scouts = []scout.Load{{Name: "scout=churn", Case: churnCase.Key, Keys: []string{churnCase.Key}}}
+			spec.Scouts = []verdict.ScoutLoad{{Name: "scout=churn", Case: churnCase.Key, Keys: []string{churnCase.Key}}}
 			g := pairtest.NewSimulated(always, churnCase).Each(func(i int, p *pairing.Pair) {
 				addServerCosts(i, p)
 				tt.base.set(p.Base)
@@ -71,14 +69,14 @@ func TestWatchedFigures(t *testing.T) {
 			})
 			cases := append(quiet(ratios{}).Cases, g.Cases...)
 			v, _ := drive(t, spec, cases)
-			found, failed := culprit.RegressionOf(&v)
+			found, failed := verdict.RegressionOf(&v)
 			if diff := cmp.Diff(tt.want, result{v.Outcome, found.Metric, v.Scouts[0].Pairs}); diff != "" {
 				t.Errorf("%s%q", diff, v.Reasons)
 			}
 			if !failed {
 				return
 			}
-			if side, seen := found.SideOf(cases, culprit.StepLevel(8)); side != culprit.SideBad || found.Check() != nil {
+			if side, seen := found.SideOf(cases, verdict.StepLevel(8)); side != verdict.SideBad || found.Check() != nil {
 				t.Errorf("a bisection calls head %v by %q, with the error %v", side, seen, found.Check())
 			}
 			spec.Waivers = spec.WaiversFor(v.Metrics, spec.Now)
@@ -101,7 +99,7 @@ func TestWatchedFigureThatMostPairsLack(t *testing.T) {
 		{"no trial has the clients' memory", false, false, []runrecord.Metric{runrecord.ChurnP50}},
 	} {
 		spec := builtInSpec(t)
-		spec.Scouts = []scout.Load{{Name: "scout=churn", Case: churnCase.Key, Keys: []string{churnCase.Key}}}
+		spec.Scouts = []verdict.ScoutLoad{{Name: "scout=churn", Case: churnCase.Key, Keys: []string{churnCase.Key}}}
 		g := pairtest.NewSimulated(verdict.DefaultMaxPairs, churnCase).Each(func(i int, p *pairing.Pair) {
 			addServerCosts(i, p)
 			for r, has := range map[*runrecord.Record]bool{p.Base: tt.inBase, p.Head: tt.inHead} {

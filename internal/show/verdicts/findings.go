@@ -20,7 +20,7 @@ func (b brief) findings(words verdict.Wording) (remarks []display.Remark) {
 		return nil
 	}
 	figures := slices.DeleteFunc(b.Figures(), func(m verdict.MetricResult) bool {
-		return !m.HasInterval() || m.IsLasting() || !m.IsJudged() && b.Twin(&m) != nil
+		return !m.HasInterval() || m.IsSoak() || !m.IsJudged() && b.Twin(&m) != nil
 	})
 	anyFound := false
 	for _, direction := range []contrast.Finding{contrast.Better, contrast.Worse, contrast.Unclear} {

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"felix/internal/judge/gate"
-	"felix/internal/judge/scout"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
@@ -85,7 +84,7 @@ func passesEverywhere(v *verdict.Verdict, metric runrecord.Metric) bool {
 func unjudgedCosts(outcome verdict.Outcome, verdicts ...*verdict.Verdict) string {
 	var costs []string
 	for _, v := range verdicts {
-		if slices.ContainsFunc(v.Scouts, func(s verdict.Scout) bool { return s.Lasts > 0 && s.State == scout.LeftOut }) {
+		if slices.ContainsFunc(v.Scouts, func(s verdict.Scout) bool { return s.Lasts > 0 && s.State == verdict.ScoutLeftOut }) {
 			costs = append(costs, "stalls", "drift")
 		}
 		for _, note := range v.Notes {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"felix/internal/judge/scout"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
@@ -20,12 +19,12 @@ func isScout(v *verdict.Verdict, caseName string) bool {
 // scoutRemarks names the scouts by what has become of them. watched are the metrics of other cases that follow the same rule.
 func scoutRemarks(v *verdict.Verdict, watched []string) []display.Remark {
 	passed, failed := v.Outcome == verdict.Pass, v.Outcome == verdict.Fail
-	inState := map[scout.State][]string{}
+	inState := map[verdict.ScoutState][]string{}
 	var unseen []string
 	var long, details []display.Remark
 	for _, s := range v.Scouts {
 		name := strings.TrimPrefix(s.Name, "scout=")
-		if s.Lasts > 0 && s.State == scout.LeftOut { // no other case makes up for it, so the reason is no detail
+		if s.Lasts > 0 && s.State == verdict.ScoutLeftOut { // no other case makes up for it, so the reason is no detail
 			long = append(long, display.Remark{Label: "left out", Text: name + ": " + s.Why, Detail: failed})
 			continue
 		}
@@ -34,7 +33,7 @@ func scoutRemarks(v *verdict.Verdict, watched []string) []display.Remark {
 			details = append(details, display.Remark{Label: "left out", Text: name + ": " + s.Why, Detail: true})
 		}
 		labels := phrase.Each(s.Unseen, runrecord.Metric.Label)
-		if s.Lasts > 0 && s.State == scout.Clear {
+		if s.Lasts > 0 && s.State == verdict.ScoutClear {
 			long = append(long, longRemark(&s, passed))
 		}
 		if len(labels) > 0 {
@@ -42,11 +41,11 @@ func scoutRemarks(v *verdict.Verdict, watched []string) []display.Remark {
 		}
 	}
 	return slices.Concat(
-		listRemark("suspected", "", slices.Concat(inState[scout.Promoted], inState[scout.Suspected]), !failed),
-		listRemark("scouted", "not proved, but no sign of a regression: ", append(inState[scout.Clear], watched...), passed),
+		listRemark("suspected", "", slices.Concat(inState[verdict.ScoutPromoted], inState[verdict.ScoutSuspected]), !failed),
+		listRemark("scouted", "not proved, but no sign of a regression: ", append(inState[verdict.ScoutClear], watched...), passed),
 		long,
-		listRemark("not run", "", inState[scout.Unreached], !failed),
-		listRemark("left out", "", inState[scout.LeftOut], !failed),
+		listRemark("not run", "", inState[verdict.ScoutUnreached], !failed),
+		listRemark("left out", "", inState[verdict.ScoutLeftOut], !failed),
 		listRemark("not seen", "", unseen, passed),
 		details)
 }

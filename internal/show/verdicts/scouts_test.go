@@ -8,7 +8,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/judge/gate"
-	"felix/internal/judge/scout"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
@@ -25,9 +24,9 @@ func TestScoutedIsNotProved(t *testing.T) {
 		Outcome: verdict.Pass, Covered: []string{"latency"},
 		Metrics: []verdict.MetricResult{metric("fanout=1", runrecord.P50, "ns", 1e5, 1, verdict.Pass), scouted("fanout=1", runrecord.P99)},
 		Scouts: []verdict.Scout{
-			{Name: "scout=wide", Case: "fanout=200", State: scout.Clear, Unseen: []runrecord.Metric{runrecord.P50},
+			{Name: "scout=wide", Case: "fanout=200", State: verdict.ScoutClear, Unseen: []runrecord.Metric{runrecord.P50},
 				Metrics: []verdict.MetricResult{scouted("fanout=200", runrecord.ServerCPUPerMessage)}},
-			{Name: "scout=large", State: scout.LeftOut, Why: "base refuses it"},
+			{Name: "scout=large", State: verdict.ScoutLeftOut, Why: "base refuses it"},
 		},
 	}}
 	want := []display.Remark{
@@ -70,12 +69,12 @@ func TestOnlyClearMetricsShowNoSign(t *testing.T) {
 
 func TestPassSaysWhatTheLongCaseCouldSee(t *testing.T) {
 	stalls := metric("rate=1000", runrecord.Stalls, runrecord.NsPerMinute, 0, 1, verdict.Pass)
-	stalls.Scouted, stalls.Yardstick, stalls.FailMargin, stalls.PassMargin = true, 200e6, 1, 2
+	stalls.Scouted, stalls.Denominator, stalls.FailMargin, stalls.PassMargin = true, 200e6, 1, 2
 	result := gate.TwoArms{Verdict: &verdict.Verdict{
 		Outcome: verdict.Pass,
 		Notes:   []verdict.Reason{verdict.Reason{Code: verdict.CodeNotJudged, Metric: runrecord.RSSGrowth}.Saying("unknown")},
 		Scouts: []verdict.Scout{{
-			Name: "long", Case: "rate=1000", State: scout.Clear, Pairs: 1, Lasts: 4 * time.Minute,
+			Name: "long", Case: "rate=1000", State: verdict.ScoutClear, Pairs: 1, Lasts: 4 * time.Minute,
 			Metrics: []verdict.MetricResult{stalls}, Unseen: []runrecord.Metric{runrecord.RSSGrowth},
 		}},
 	}}
@@ -94,7 +93,7 @@ func TestPassSaysWhatTheLongCaseCouldSee(t *testing.T) {
 
 func TestPassWithoutTheLongCaseSaysSo(t *testing.T) {
 	result := gate.TwoArms{Verdict: &verdict.Verdict{
-		Outcome: verdict.Pass, Scouts: []verdict.Scout{{Name: "long", State: scout.LeftOut, Why: "base: too slow", Lasts: 4 * time.Minute}},
+		Outcome: verdict.Pass, Scouts: []verdict.Scout{{Name: "long", State: verdict.ScoutLeftOut, Why: "base: too slow", Lasts: 4 * time.Minute}},
 	}}
 	if diff := cmp.Diff([]display.Remark{{Label: "left out", Text: "long: base: too slow"}}, verdicts.Scope(result)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/judge/gate"
-	"felix/internal/judge/gatefile"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
 	"felix/internal/show/verdicts"
@@ -89,7 +88,7 @@ func (g *gated) saveNoiseFloor(floor verdict.NoiseFloor) error {
 	for _, key := range slices.Sorted(maps.Keys(floor)) {
 		fmt.Fprintf(&b, "  %s: %.5f\n", strconv.Quote(key), floor[key])
 	}
-	path := filepath.Join(g.x.Dir(), gatefile.NoiseFloorFile)
+	path := filepath.Join(g.x.Dir(), gate.NoiseFloorFile)
 	if err := os.WriteFile(path, []byte(b.String()), 0o644); err != nil {
 		return err
 	}

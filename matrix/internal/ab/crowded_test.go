@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"felix/internal/judge/gatefile"
+	"felix/internal/judge/gate"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/crowded"
 	"felix/internal/plan/grid"
@@ -47,7 +47,7 @@ func TestCrowdedAdapts(t *testing.T) {
 }
 
 func TestThoroughGate(t *testing.T) {
-	g, err := gatefile.Find("thorough", presets.GateNamed, time.Now())
+	g, err := gate.FindFile("thorough", presets.GateNamed, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +64,7 @@ func TestThoroughGate(t *testing.T) {
 	if first := arms*presets.Model().Grid(merged, pairs+1) + long.Sizes.Duration; first > g.Budget || g.Budget != 45*time.Minute {
 		t.Errorf("%d pairs take %v, with a budget of %v", pairs, first, g.Budget)
 	}
-	if _, err := gatefile.Find("thorugh", presets.GateNamed, time.Now()); err == nil {
+	if _, err := gate.FindFile("thorugh", presets.GateNamed, time.Now()); err == nil {
 		t.Error("a misspelt name is accepted")
 	}
 }

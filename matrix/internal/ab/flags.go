@@ -8,7 +8,6 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/judge/gate"
-	"felix/internal/judge/precision"
 	"felix/internal/machine/sentinel"
 	"felix/internal/record/store"
 	"felix/matrix/internal/cmd"
@@ -45,7 +44,7 @@ type Options struct {
 	NoLimits   bool          // ignore the limits of the gate, which say nothing of a difference between two builds
 	sentinel   time.Duration // time between two readings of the machine's speed
 
-	Within precision.Goal // see gate.Experiment.Within
+	Within gate.Goal // see gate.Experiment.Within
 
 	// Session and output.
 	Resume     string // directory of the session to continue

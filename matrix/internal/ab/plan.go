@@ -10,7 +10,6 @@ import (
 	"felix/internal/cli"
 	"felix/internal/judge/absolute"
 	"felix/internal/judge/gate"
-	"felix/internal/judge/gatefile"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
@@ -53,7 +52,7 @@ type planner struct {
 	*engine.Draft
 	*cmd.Console
 	opts *Options
-	gate *gatefile.Gate
+	gate *gate.File
 	arms []ArmFlags
 
 	saturate bool // the case of the flags; see Options.OwnCase
@@ -91,11 +90,11 @@ func (o *Options) plan(c *cmd.Console, arms []ArmFlags) (*engine.Draft, error) {
 }
 
 // loadGate reads the gate from a file, or the built-in one of that name. The default gate has none.
-func loadGate(name string, now time.Time) (*gatefile.Gate, error) {
+func loadGate(name string, now time.Time) (*gate.File, error) {
 	if name == "" {
-		return gatefile.Default(now)
+		return gate.DefaultFile(now)
 	}
-	return gatefile.Find(name, presets.GateNamed, now)
+	return gate.FindFile(name, presets.GateNamed, now)
 }
 
 // measuresGrids reports whether every case gets the pairs of the gate, as in a history. Such a session is named after its grids, and
@@ -135,7 +134,7 @@ func (p *planner) followsSuspicions() bool {
 const saturatingGrid = "ci-saturate"
 
 // gridOf returns the cases of the arm: that of the flags, or else those of the gate.
-func (p *planner) gridOf(g *gatefile.Gate, a *engine.Arm) (*grid.Grid, error) {
+func (p *planner) gridOf(g *gate.File, a *engine.Arm) (*grid.Grid, error) {
 	if p.opts.hasOwnCase() {
 		return p.opts.ShortCase(a, p.saturate, p.Spec.Limits)
 	}
@@ -178,7 +177,7 @@ func (p *planner) applyNoiseFloor() error {
 		return cli.Usagef("leave --noise-floor out, or remove noise_floor from the gate's file",
 			"--noise-floor: %s already has a noise_floor", p.Gate)
 	}
-	floor, err := gatefile.LoadNoiseFloor(p.opts.noiseFloor)
+	floor, err := gate.LoadNoiseFloor(p.opts.noiseFloor)
 	if err != nil {
 		return cli.Usagef("give the noise-floor.yml, or the session's directory, of a matrix aa",
 			"--noise-floor: %w", err)

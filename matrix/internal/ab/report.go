@@ -139,7 +139,7 @@ func failedOnlyOverTime(result gate.Result) bool {
 		return false
 	}
 	failed := slices.DeleteFunc(slices.Clone(t.Metrics), func(m verdict.MetricResult) bool { return m.Outcome != verdict.Fail })
-	return len(failed) > 0 && !slices.ContainsFunc(failed, func(m verdict.MetricResult) bool { return !m.IsLasting() })
+	return len(failed) > 0 && !slices.ContainsFunc(failed, func(m verdict.MetricResult) bool { return !m.IsSoak() })
 }
 
 // explainsFailures reports whether a failing verdict gets an explanation.

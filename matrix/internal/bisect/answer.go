@@ -23,7 +23,7 @@ func (b *bisection) answer() error {
 	if err := b.printAnswer(suspects); err != nil {
 		return err
 	}
-	ofLongCase := pairing.LastingFloor(b.Regression.Metric) > 0 // whose pairs would take an hour, and get no profiles
+	ofLongCase := pairing.SoakFloor(b.Regression.Metric) > 0 // whose pairs would take an hour, and get no profiles
 	if b.opts.NoExplain || ofLongCase {
 		return nil
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
-	"felix/internal/judge/culprit"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/deployment"
@@ -206,7 +205,7 @@ func (b *bisection) findRegression() (found bool, err error) {
 	if result.Outcome == verdict.CannotJudge {
 		return false, fmt.Errorf("the bad commit cannot be judged: %s", strings.Join(verdict.Wording{}.All(result.Reasons), "; "))
 	}
-	regression, found := culprit.RegressionOf(result.Verdict)
+	regression, found := verdict.RegressionOf(result.Verdict)
 	if !found {
 		screen := verdicts.Of(result).Screen
 		screen.Headline = "NOTHING TO FIND: the bad commit is not significantly worse than the good one"
@@ -215,9 +214,9 @@ func (b *bisection) findRegression() (found bool, err error) {
 		return false, err
 	}
 
-	if !regression.CanBeRuledOut(culprit.StepPairs, culprit.StepLevel(b.suspectCount)) {
+	if !regression.CanBeRuledOut(verdict.StepPairs, verdict.StepLevel(b.suspectCount)) {
 		fmt.Fprintln(b.Stdout, display.Fit(fmt.Sprintf(
-			"CANNOT BE SEARCHED: %s. That is too rare to see in the %d pairs of a step", &regression, culprit.StepPairs)))
+			"CANNOT BE SEARCHED: %s. That is too rare to see in the %d pairs of a step", &regression, verdict.StepPairs)))
 		return false, nil
 	}
 	b.Regression = &regression

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"felix/internal/judge/culprit"
+	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/session/builds"
 	"felix/matrix/internal/cmd"
@@ -27,21 +27,21 @@ type bisectState struct {
 	Repo       string              `json:"repo,omitempty"` // absolute path of the repository, unless it is that of Felix
 	Good       string              `json:"good"`           // id of the good commit given by the user
 	Bad        string              `json:"bad"`            // id of the bad commit given by the user
-	Regression *culprit.Regression `json:"regression"`     // what is worse in the bad commit; nil until measured
+	Regression *verdict.Regression `json:"regression"`     // what is worse in the bad commit; nil until measured
 	Steps      []bisectStep        `json:"steps"`          // commits measured so far, in order of measurement
 }
 
 // bisectStep is the result of benchmarking one commit against the good commit.
 type bisectStep struct {
 	Commit string       `json:"commit"`
-	Side   culprit.Side `json:"side"`           // good, bad, or unknown if the commit could not be judged
+	Side   verdict.Side `json:"side"`           // good, bad, or unknown if the commit could not be judged
 	Seen   string       `json:"seen,omitempty"` // human-readable summary of the measurements
 	Why    string       `json:"why,omitempty"`  // why the commit could not be judged
 }
 
 // line formats the step as one line of the output of matrix bisect.
 func (s *bisectStep) line(repo builds.Repo) string {
-	if s.Side == culprit.SideUnknown {
+	if s.Side == verdict.SideUnknown {
 		firstLine, _, _ := strings.Cut(s.Why, "\n")
 		return fmt.Sprintf("left out   %s (%s)", repo.CommitTitle(s.Commit), firstLine)
 	}
@@ -106,7 +106,7 @@ func (b *bisectState) repo() builds.Repo { return builds.Repo{Dir: b.Repo} }
 func (b *bisectState) knownGood() []string {
 	good := []string{b.Good}
 	for _, s := range b.Steps {
-		if s.Side == culprit.SideGood {
+		if s.Side == verdict.SideGood {
 			good = append(good, s.Commit)
 		}
 	}
@@ -118,7 +118,7 @@ func (b *bisectState) knownGood() []string {
 func (b *bisectState) lastBad() string {
 	bad := b.Bad
 	for _, s := range b.Steps {
-		if s.Side == culprit.SideBad {
+		if s.Side == verdict.SideBad {
 			bad = s.Commit
 		}
 	}
@@ -128,6 +128,6 @@ func (b *bisectState) lastBad() string {
 // skipped reports whether the commit was measured, but could not be judged.
 func (b *bisectState) skipped(commit string) bool {
 	return slices.ContainsFunc(b.Steps, func(s bisectStep) bool {
-		return s.Commit == commit && s.Side == culprit.SideUnknown
+		return s.Commit == commit && s.Side == verdict.SideUnknown
 	})
 }

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"felix/internal/judge/culprit"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
@@ -44,14 +43,14 @@ func (b *bisection) measureStep(commit string) error {
 // commit even if there is an error.
 func (b *bisection) classify(commit string) (bisectStep, error) {
 	step := bisectStep{Commit: commit}
-	x, err := b.planCaseComparison(stepDirName(commit), b.Good, commit, culprit.StepPairs)
+	x, err := b.planCaseComparison(stepDirName(commit), b.Good, commit, verdict.StepPairs)
 	if err != nil {
 		return step, err
 	}
 	if err := x.OpenAndMeasure(x.Guided(func(int) bool { return b.judgeStep(&step, x) })); err != nil {
 		return step, err
 	}
-	if step.Side == culprit.SideUnknown && step.Why == "" {
+	if step.Side == verdict.SideUnknown && step.Why == "" {
 		step.Why = fmt.Sprintf("undecided after %d pairs: %s", x.Pairs, step.Seen)
 	}
 	return step, nil
@@ -64,16 +63,16 @@ func (b *bisection) judgeStep(step *bisectStep, x *engine.Engine) (stop bool) {
 		step.Why = err.Error()
 		return true
 	}
-	step.Side, step.Seen = b.Regression.SideOf(cases, culprit.StepLevel(b.suspectCount))
+	step.Side, step.Seen = b.Regression.SideOf(cases, verdict.StepLevel(b.suspectCount))
 	// Give up early if too many trials are unusable. A regression without a metric is exempt: faulty or
 	// slow trials are then the very symptom being searched for.
-	if b.Regression.Metric != "" && step.Side == culprit.SideUnknown {
+	if b.Regression.Metric != "" && step.Side == verdict.SideUnknown {
 		if v := verdict.Next(x.Spec, cases); v.Outcome == verdict.CannotJudge || v.Faults.BlameHead() {
 			step.Why = v.Reasons[0].String()
 			return true
 		}
 	}
-	return step.Side != culprit.SideUnknown
+	return step.Side != verdict.SideUnknown
 }
 
 // stepDirName returns the name of the session directory in which a commit is measured: its abbreviated id.

@@ -9,7 +9,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/cli/caseflags"
-	"felix/internal/judge/gatefile"
+	"felix/internal/judge/gate"
 	"felix/internal/plan/deployment"
 	"felix/internal/plan/grid"
 	"felix/internal/plan/omb"
@@ -82,7 +82,7 @@ func (o *Options) FindCases(c Cases) (g *grid.Grid, err error) {
 	case !noCell && len(c.Set) == 0:
 		return nil, err
 	}
-	return nil, gatefile.UnfitError{Err: err}
+	return nil, gate.UnfitError{Err: err}
 }
 
 // CheckServer rejects a grid that does not fit the server of t, or --keep-server.

@@ -8,7 +8,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/judge/pairing"
-	"felix/internal/judge/scout"
+	"felix/internal/judge/verdict"
 	"felix/internal/plan/casekey"
 	"felix/internal/plan/crowded"
 	"felix/internal/plan/workload"
@@ -86,12 +86,12 @@ func isScout(c workload.PlannedCase) bool { return c.IsShortScout() }
 func isLong(c workload.PlannedCase) bool  { return c.Long }
 
 // Scouts returns the scouts, which are the last of the cases.
-func (s Arms) Scouts() (loads []scout.Load) {
+func (s Arms) Scouts() (loads []verdict.ScoutLoad) {
 	for i, name := range s.ReportedNames() {
 		if !s[0].Grid.Cells[i].Scout {
 			continue
 		}
-		load := scout.Load{Name: s.CaseName(i), Case: name, Proved: s[0].Grid.Cells[i].Proved}
+		load := verdict.ScoutLoad{Name: s.CaseName(i), Case: name, Proved: s[0].Grid.Cells[i].Proved}
 		if c := &s[0].Grid.Cells[i]; c.Long {
 			load.Lasts = c.Sizes.Duration
 		}

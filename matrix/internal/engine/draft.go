@@ -17,7 +17,7 @@ type Draft struct {
 	Resumes *gate.Experiment // the content of ab.json; nil for a new session
 
 	GridName     string   // what the session calls its cases
-	Omits        []string // see gatefile.Gate.Omits
+	Omits        []string // see gate.File.Omits
 	Tests        int      // the number of statistical tests that the gate makes
 	AllowUnequal bool     // the arms may have different delivery guarantees
 	MayFallBack  bool     // to gate.BenchHead, if the arms cannot be built with one bench

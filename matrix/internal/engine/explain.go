@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"time"
 
-	"felix/internal/judge/culprit"
 	"felix/internal/judge/explain"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/stat"
@@ -65,10 +64,10 @@ func (x *Engine) measureFurther(v gate.Result) error {
 	if !ok || len(x.Spec.Looks) > 0 || x.BlockPairs() > 1 || x.Interrupted() {
 		return nil
 	}
-	regression, _ := culprit.RegressionOf(t.Verdict)
+	regression, _ := verdict.RegressionOf(t.Verdict)
 	if t.FailsOnlyLimits() {
 		broken := t.BrokenLimits()[0]
-		regression = culprit.Regression{Case: broken.Case, Metric: broken.Metric}
+		regression = verdict.Regression{Case: broken.Case, Metric: broken.Metric}
 	}
 	caseIndex := x.Arms.indexOfReportedCase(regression.Case)
 	if regression.Metric == "" || caseIndex < 0 {

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"felix/internal/judge/scout"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/crowded"
 	"felix/internal/plan/workload"
@@ -205,7 +204,7 @@ func (p *preparation) dropRefusedScouts() error {
 		}
 		found, err := p.tryPlanning(i, reduction{})
 		if err == nil && found.why != "" {
-			refused := verdict.Scout{Name: planned.Name, Case: p.Arms.ReportedNames()[i], State: scout.LeftOut, Why: found.why}
+			refused := verdict.Scout{Name: planned.Name, Case: p.Arms.ReportedNames()[i], State: verdict.ScoutLeftOut, Why: found.why}
 			if planned.Long {
 				refused.Lasts = planned.Sizes.Duration
 			}

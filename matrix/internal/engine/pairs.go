@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
-	"felix/internal/judge/precision"
+	"felix/internal/judge/gate"
 	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/store"
@@ -19,7 +19,7 @@ import (
 type Schedule struct {
 	Pairs, FirstPair   int
 	AllPairs           bool
-	Within             precision.Goal
+	Within             gate.Goal
 	KeepServer         int // see BlockPairs
 	Seed               uint64
 	Cooldown, Sentinel time.Duration
@@ -157,7 +157,7 @@ func (d *Draft) limitPairs(blocks int) {
 // mostPairs returns the number of pairs after which a case ends at the latest.
 func (c *Comparison) mostPairs() int {
 	if c.Within > 0 {
-		return max(precision.MaxPairs, c.Spec.MaxPairs)
+		return max(gate.MaxGoalPairs, c.Spec.MaxPairs)
 	}
 	if c.AllPairs {
 		return c.Pairs
@@ -168,7 +168,7 @@ func (c *Comparison) mostPairs() int {
 // FirstStop returns the number of pairs after which a sound case ends at the earliest.
 func (c *Comparison) FirstStop() int {
 	if c.Within > 0 {
-		return max(precision.FewestPairs, c.Spec.FirstStop())
+		return max(gate.FewestGoalPairs, c.Spec.FirstStop())
 	}
 	return c.Spec.FirstStop()
 }

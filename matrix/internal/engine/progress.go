@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"felix/internal/judge/precision"
+	"felix/internal/judge/gate"
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
 	"felix/internal/show/display"
@@ -117,7 +117,7 @@ func TrialSummary(r *runrecord.Record) string {
 // more and left are what the open cases are expected to need together.
 func (x *Engine) Forecast(pair, openCases, more int, unit string, left time.Duration) {
 	each := float64(more) / float64(max(1, openCases))
-	least, most, known := precision.Forecast(pair/x.BlockPairs(), pair, each)
+	least, most, known := gate.Forecast(pair/x.BlockPairs(), pair, each)
 	ranNow := x.Session.Done[len(x.Session.Done)-1].Took > 0
 	if !ranNow || !known || pair < 2*x.forecastAt {
 		return

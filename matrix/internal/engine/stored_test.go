@@ -12,7 +12,6 @@ import (
 
 	"felix/internal/judge/absolute"
 	"felix/internal/judge/gate"
-	"felix/internal/judge/scout"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/deployment"
 	"felix/internal/record/runrecord"
@@ -55,7 +54,7 @@ func TestAComparisonLoadsAsItWasSaved(t *testing.T) {
 			Kind: gate.KindAB, Arms: Arms{arm("base", brokerOnly), arm("head", brokerOnly)}, Bench: gate.BenchHead, BenchInBase: true,
 			Canary: 0.2, Settles: &gate.Settled{Base: "one", Head: "other"}, RepeatArgs: []string{"main"}, Unequal: "acks", Behind: "head lacks a commit", Unjudged: "client",
 			Uncommitted: 2,
-			Fitted:      []string{"churn"}, RefusedScouts: []verdict.Scout{{Name: "tail", State: scout.LeftOut}},
+			Fitted:      []string{"churn"}, RefusedScouts: []verdict.Scout{{Name: "tail", State: verdict.ScoutLeftOut}},
 		},
 		{
 			Kind: gate.KindSweep, Arms: Arms{arm("a", swept), arm("b", swept), arm("c", swept)},

@@ -8,7 +8,6 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/judge/gate"
-	"felix/internal/judge/gatefile"
 	"felix/internal/judge/rank"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/deployment"
@@ -63,7 +62,7 @@ func (o *options) configure(c *cmd.Console) (*engine.Draft, error) {
 	for _, server := range o.servers {
 		d.Order = append(d.Order, server.Name)
 		a, err := o.NewArm(server, gridOf)
-		if unfit, ok := errors.AsType[gatefile.UnfitError](err); ok {
+		if unfit, ok := errors.AsType[gate.UnfitError](err); ok {
 			refuse(d, a, unfit.Error())
 		} else if err != nil {
 			return nil, err

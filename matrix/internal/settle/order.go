@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"felix/internal/judge/gate"
-	"felix/internal/judge/precision"
 	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
 )
@@ -52,7 +51,7 @@ func (c *Case) urgency(clock Clock) urgency {
 		return looksChanged
 	case !decided && c.Pairs < verdict.DefaultMaxPairs:
 		return undecided
-	case c.Wanted || c.Pairs < precision.FewestPairs:
+	case c.Wanted || c.Pairs < gate.FewestGoalPairs:
 		return refinable
 	}
 	return finished

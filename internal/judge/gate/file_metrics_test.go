@@ -1,4 +1,4 @@
-package gatefile_test
+package gate_test
 
 import (
 	"fmt"
@@ -10,13 +10,13 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"felix/internal/judge/absolute"
-	"felix/internal/judge/gatefile"
+	"felix/internal/judge/gate"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 )
 
 func specOf(keys string) (verdict.Spec, error) {
-	g, err := gatefile.Parse("g.yml", []byte("grids: [fast]\n"+keys), now)
+	g, err := gate.ParseFile("g.yml", []byte("grids: [fast]\n"+keys), now)
 	if err != nil {
 		return verdict.Spec{}, err
 	}

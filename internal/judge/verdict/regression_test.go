@@ -1,4 +1,4 @@
-package culprit_test
+package verdict_test
 
 import (
 	"math"
@@ -6,11 +6,9 @@ import (
 	"slices"
 	"testing"
 
-	"felix/internal/judge/culprit"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
-	_ "felix/internal/testkit/hermetic"
 	"felix/internal/testkit/pairtest"
 	"felix/internal/testkit/racetest"
 )
@@ -38,17 +36,17 @@ func TestRegressionIsRecognised(t *testing.T) {
 			ends := pairtest.NewSimulated(60, pairtest.ThroughputCase, pairtest.LatencyCase) // as many pairs as a gate may take
 			ends.Fill(&tt.bad, rng, 9)
 			v := verdict.Gate(verdict.Spec{}, ends.Cases)
-			r, found := culprit.RegressionOf(&v)
+			r, found := verdict.RegressionOf(&v)
 			if !found || r.Metric != tt.metric || (r.SlowFrom > 0) != tt.slow || r.String() == "" {
 				t.Fatalf("regression %+v, %v, of %v %q", r, found, v.Outcome, v.Reasons)
 			}
-			level := culprit.StepLevel(16)
+			level := verdict.StepLevel(16)
 			good := tt.bad
 			good.Effect, good.Faulty[1], good.Slow[1] = [2][2]float64{}, good.Faulty[0], good.Slow[0]
 			const n = 1600
-			worlds := map[culprit.Side]*pairtest.World{culprit.SideGood: &good, culprit.SideBad: &tt.bad}
-			for _, want := range []culprit.Side{culprit.SideGood, culprit.SideBad} { // in a fixed order, since they share rng
-				w, got, pairs := worlds[want], map[culprit.Side]int{}, 0
+			worlds := map[verdict.Side]*pairtest.World{verdict.SideGood: &good, verdict.SideBad: &tt.bad}
+			for _, want := range []verdict.Side{verdict.SideGood, verdict.SideBad} { // in a fixed order, since they share rng
+				w, got, pairs := worlds[want], map[verdict.Side]int{}, 0
 				for range n {
 					g.Fill(w, rng, rng.Uint64())
 					side, used := sideAt(&r, g.Cases, level)
@@ -56,7 +54,7 @@ func TestRegressionIsRecognised(t *testing.T) {
 					pairs += used
 				}
 				t.Logf("want %v: %v, with %.1f pairs on average", want, got, float64(pairs)/n)
-				if wrong := n - got[want] - got[culprit.SideUnknown]; wrong > n/50 || got[want] < n*8/10 {
+				if wrong := n - got[want] - got[verdict.SideUnknown]; wrong > n/50 || got[want] < n*8/10 {
 					t.Errorf("want %v: got %v of %d", want, got, n)
 				}
 			}
@@ -66,26 +64,26 @@ func TestRegressionIsRecognised(t *testing.T) {
 
 // If few trials have a fault, the pairs of a step cannot show that a commit lacks it. A bisection must know that beforehand.
 func TestRareFaultsDoNotShow(t *testing.T) {
-	level := culprit.StepLevel(16)
+	level := verdict.StepLevel(16)
 	for share, want := range map[float64]bool{0.13: false, 0.5: true, 1: true} {
-		if r := (culprit.Regression{FaultyBad: share}); r.CanBeRuledOut(culprit.StepPairs, level) != want {
+		if r := (verdict.Regression{FaultyBad: share}); r.CanBeRuledOut(verdict.StepPairs, level) != want {
 			t.Errorf("%v of the trials are invalid: shows %v, want %v", share, !want, want)
 		}
 	}
-	if r := (culprit.Regression{Metric: runrecord.P50, Worse: 0.01}); !r.CanBeRuledOut(culprit.StepPairs, level) {
+	if r := (verdict.Regression{Metric: runrecord.P50, Worse: 0.01}); !r.CanBeRuledOut(verdict.StepPairs, level) {
 		t.Error("a metric that became worse cannot be searched")
 	}
 }
 
 // sideAt judges the pairs after each one, as a bisection does.
-func sideAt(r *culprit.Regression, all []pairing.PairedCase, level float64) (side culprit.Side, pairs int) {
-	for pairs < culprit.StepPairs {
+func sideAt(r *verdict.Regression, all []pairing.PairedCase, level float64) (side verdict.Side, pairs int) {
+	for pairs < verdict.StepPairs {
 		pairs++
 		some := slices.Clone(all)
 		for i := range some {
 			some[i].Pairs = some[i].Pairs[:pairs+1]
 		}
-		if side, _ = r.SideOf(some, level); side != culprit.SideUnknown {
+		if side, _ = r.SideOf(some, level); side != verdict.SideUnknown {
 			break
 		}
 	}
@@ -96,7 +94,7 @@ func sideAt(r *culprit.Regression, all []pairing.PairedCase, level float64) (sid
 func TestNoRegression(t *testing.T) {
 	g := pairtest.Shifted(20, 0, pairtest.ThroughputCase)
 	v := verdict.Gate(verdict.Spec{}, g.Cases)
-	if r, found := culprit.RegressionOf(&v); found {
+	if r, found := verdict.RegressionOf(&v); found {
 		t.Errorf("regression %+v of %v", r, v.Outcome)
 	}
 }
@@ -104,15 +102,15 @@ func TestNoRegression(t *testing.T) {
 func TestSlowTrialsKeepACommitFromBeingGood(t *testing.T) {
 	for _, tt := range []struct {
 		slow  []int
-		side  culprit.Side
+		side  verdict.Side
 		pairs int
-	}{{[]int{3}, culprit.SideGood, 20}, {[]int{3, 18, 25}, culprit.SideUnknown, culprit.StepPairs}} {
-		g := pairtest.Shifted(culprit.StepPairs, 0, pairtest.LatencyCase)
+	}{{[]int{3}, verdict.SideGood, 20}, {[]int{3, 18, 25}, verdict.SideUnknown, verdict.StepPairs}} {
+		g := pairtest.Shifted(verdict.StepPairs, 0, pairtest.LatencyCase)
 		for _, i := range tt.slow {
 			pairtest.Set(g.Cases[0].Pairs[i].Head, math.Ln2, 0)
 		}
-		r := culprit.Regression{Case: g.Cases[0].Name, Metric: runrecord.P50, Worse: 0.5}
-		if side, pairs := sideAt(&r, g.Cases, culprit.StepLevel(4)); side != tt.side || pairs != tt.pairs {
+		r := verdict.Regression{Case: g.Cases[0].Name, Metric: runrecord.P50, Worse: 0.5}
+		if side, pairs := sideAt(&r, g.Cases, verdict.StepLevel(4)); side != tt.side || pairs != tt.pairs {
 			t.Errorf("slow in %v: %v after %d pairs, want %v after %d", tt.slow, side, pairs, tt.side, tt.pairs)
 		}
 	}

@@ -1,7 +1,4 @@
-// Package culprit judges the steps of a bisection, the search for the commit that caused a Regression. Each step measures one commit
-// against the good commit, in pairs. In each pair, base is the good commit and head is the commit under test. Unlike a gate, a
-// step knows what to look for, and so needs fewer pairs.
-package culprit
+package verdict
 
 import (
 	"cmp"
@@ -13,11 +10,13 @@ import (
 	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
-	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/enum"
 	"felix/internal/small/phrase"
 )
+
+// A bisection searches for the commit that caused a Regression. Each step measures one commit, as head, against the good commit, in
+// pairs. Unlike a gate, a step knows what to look for, and so needs fewer pairs.
 
 // Side says whether a commit is good or bad, that is, whether it has the regression.
 type Side uint8
@@ -43,7 +42,7 @@ const StepPairs = 30
 // err with a probability of 5 %, which the steps share equally. The bound does not hold for a commit that performs halfway between
 // good and bad.
 func StepLevel(commits int) float64 {
-	return verdict.DefaultAlpha / math.Ceil(math.Log2(float64(max(2, commits))))
+	return DefaultAlpha / math.Ceil(math.Log2(float64(max(2, commits))))
 }
 
 // SideOf classifies the commit under test. The answer is wrong with a probability of at most level.
@@ -66,13 +65,13 @@ func (r *Regression) SideOf(cases []pairing.PairedCase, level float64) (side Sid
 }
 
 // slowTrialsOf counts them as a gate does.
-func slowTrialsOf(c *pairing.PairedCase) verdict.SlowTrials {
+func slowTrialsOf(c *pairing.PairedCase) SlowTrials {
 	m := c.Case.ComparedMetrics()[0]
 	if !m.Info().Meaningful(&c.Case) {
-		return verdict.SlowTrials{}
+		return SlowTrials{}
 	}
 	values := pairing.Judged(pairing.Valid(c.Complete()), m)
-	return verdict.CountSlow(&values, m)
+	return CountSlow(&values, m)
 }
 
 // sideOfMetric is SideOf for a metric that got worse. It tests whether head is significantly above or
@@ -82,8 +81,8 @@ func (r *Regression) sideOfMetric(c *pairing.PairedCase, level float64) (side Si
 	values := pairing.Judged(pairing.Valid(pairs), r.Metric)
 	changes := values.Changes()
 	summary = fmt.Sprintf("%s %s, n=%d", r.Metric.Label(), values.Estimate().Words(), len(changes))
-	var slow verdict.SlowTrials
-	if pairing.LastingFloor(r.Metric) == 0 { // the pairs of a long case are too dear to wait for a slow mode
+	var slow SlowTrials
+	if pairing.SoakFloor(r.Metric) == 0 { // the pairs of a long case are too dear to wait for a slow mode
 		slow = slowTrialsOf(c)
 	}
 	if slow.Excess() > 0 {
@@ -113,15 +112,15 @@ func (r *Regression) sideOfFaults(c *pairing.PairedCase, level float64) (side Si
 	fault := phrase.Either(r.SlowFrom > 0, "slow", "faulty")
 	summary = fmt.Sprintf("%d of %d trials %s", faulty, total, fault)
 
-	// Evidence is the logarithm of a likelihood ratio. It is positive if it points to a bad commit.
+	// The weight is the logarithm of a likelihood ratio. It is positive if it points to a bad commit.
 	good, bad := r.faultRates()
 	perFaultyTrial := math.Log(bad / good)
 	perSoundTrial := math.Log((1 - bad) / (1 - good))
-	evidence := float64(faulty)*perFaultyTrial + float64(total-faulty)*perSoundTrial
+	weight := float64(faulty)*perFaultyTrial + float64(total-faulty)*perSoundTrial
 	switch {
-	case evidence >= -math.Log(level):
+	case weight >= -math.Log(level):
 		return SideBad, summary
-	case -evidence >= evidenceForGood(level) && total >= verdict.FewestStarts:
+	case -weight >= evidenceForGood(level) && total >= FewestStarts:
 		return SideGood, summary
 	}
 	return SideUnknown, summary
@@ -213,7 +212,7 @@ func (r *Regression) Check() error {
 	case r.Metric != "" && r.Worse <= 0:
 		return fmt.Errorf("regression: worse %v: want more than 0", r.Worse)
 	case r.Metric != "":
-		return verdict.CheckCanFail(r.Metric.Plain())
+		return CheckCanFail(r.Metric.Plain())
 	case r.Anomaly != "" && !slices.Contains(runrecord.AnomalyKinds, r.Anomaly):
 		return fmt.Errorf("regression: anomaly %q: want one of %q", r.Anomaly, runrecord.AnomalyKinds)
 	case r.SlowFrom < 0:
@@ -227,7 +226,7 @@ func (r *Regression) Check() error {
 func (r *Regression) String() string {
 	switch {
 	case r.Metric != "":
-		return fmt.Sprintf("%s: %s is %s", r.Case, r.Metric.Label(), verdict.MarginText(r.Metric, r.Worse))
+		return fmt.Sprintf("%s: %s is %s", r.Case, r.Metric.Label(), MarginText(r.Metric, r.Worse))
 	case r.Anomaly != "":
 		return fmt.Sprintf("%s: %s of the trials have over %s of their messages %s, and %s before",
 			r.Case, measuredShare(r.FaultyBad), fmt.Sprintf("%.4g %%", 100*r.ShareFrom), r.Anomaly, measuredShare(r.FaultyGood))
@@ -240,8 +239,8 @@ func (r *Regression) String() string {
 
 // RegressionOf picks the regression of a failed verdict that is easiest to detect again: preferably slow
 // trials, which leave the metric of their case with two modes, then a metric, then faults. It returns false if the verdict has no regression.
-func RegressionOf(v *verdict.Verdict) (r Regression, found bool) {
-	if v.Outcome != verdict.Fail {
+func RegressionOf(v *Verdict) (r Regression, found bool) {
+	if v.Outcome != Fail {
 		return Regression{}, false
 	}
 	if r, found = firstNewSlowMode(v.Modes); found {
@@ -255,7 +254,7 @@ func RegressionOf(v *verdict.Verdict) (r Regression, found bool) {
 
 // clearestFailedMetric picks the failed metric whose change is largest relative to its noise, because
 // that one takes the fewest trials to detect.
-func clearestFailedMetric(metrics []verdict.MetricResult) (r Regression, found bool) {
+func clearestFailedMetric(metrics []MetricResult) (r Regression, found bool) {
 	const minSD = 1e-3 // avoids dividing by zero
 	maxEffectSize := 0.0
 	for i := range metrics {
@@ -263,7 +262,7 @@ func clearestFailedMetric(metrics []verdict.MetricResult) (r Regression, found b
 		change := math.Log1p(float64(m.Worse)) // on the same logarithmic scale as SD
 		noise := max(float64(m.SD), minSD)
 		effectSize := change / noise
-		if m.Outcome == verdict.Fail && effectSize > maxEffectSize {
+		if m.Outcome == Fail && effectSize > maxEffectSize {
 			maxEffectSize = effectSize
 			r = Regression{Case: m.Case, Metric: m.Metric, Worse: float64(m.Worse)}
 			found = true
@@ -273,7 +272,7 @@ func clearestFailedMetric(metrics []verdict.MetricResult) (r Regression, found b
 }
 
 // firstNewSlowMode picks the first case in which the bad commit has significantly more slow trials.
-func firstNewSlowMode(modes []verdict.SlowModeResult) (r Regression, found bool) {
+func firstNewSlowMode(modes []SlowModeResult) (r Regression, found bool) {
 	for i := range modes {
 		m := &modes[i]
 		if !m.Regression {
@@ -291,7 +290,7 @@ func firstNewSlowMode(modes []verdict.SlowModeResult) (r Regression, found bool)
 }
 
 // mostFaults picks the case in which the share of faulty trials has grown most.
-func mostFaults(faults verdict.Faults) (r Regression, found bool) {
+func mostFaults(faults Faults) (r Regression, found bool) {
 	for _, f := range faults {
 		good, bad := float64(f.Base)/float64(f.Trials), float64(f.Head)/float64(f.Trials)
 		if !f.Unread && bad-good > r.FaultyBad-r.FaultyGood {

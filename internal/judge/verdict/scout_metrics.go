@@ -1,4 +1,4 @@
-package scout
+package verdict
 
 import (
 	"slices"
@@ -8,12 +8,12 @@ import (
 	"felix/internal/record/runrecord"
 )
 
-// MaxMetrics is the most Metrics that a scout has. A gate corrects for so many tests of every scout, also of one that is never
+// maxScoutMetrics is the most scoutMetrics that a scout has. A gate corrects for so many tests of every scout, also of one that is never
 // suspected. Its tests hold whenever they are made, so the pairs that have raised a suspicion may then count towards its proof.
-const MaxMetrics = 4
+const maxScoutMetrics = 4
 
-// Metrics returns those by which a scout is judged. The server's CPU time comes first, because the bench's load disturbs it least.
-func Metrics(c *runrecord.Case) []runrecord.Metric {
+// scoutMetrics returns those by which a scout is judged. The server's CPU time comes first, because the bench's load disturbs it least.
+func scoutMetrics(c *runrecord.Case) []runrecord.Metric {
 	if c.Load == workload.LoadBurst { // too short for a CPU time, and its memory shows how full the queues happened to get
 		return []runrecord.Metric{runrecord.BurstTime}
 	}
@@ -38,9 +38,9 @@ func waitsForReplies(c *workload.Case) bool {
 	return workload.Has(c, workload.PublishingSubscribers) && c.Load == workload.LoadClosed
 }
 
-// MetricsIn is Metrics for a scout that has trials. Long waits can leave too few replies for a p99, and then show in the p90.
-func MetricsIn(c *pairing.PairedCase) []runrecord.Metric {
-	metrics := Metrics(&c.Case)
+// scoutMetricsIn is scoutMetrics for a scout that has trials. Long waits can leave too few replies for a p99, and then show in the p90.
+func scoutMetricsIn(c *pairing.PairedCase) []runrecord.Metric {
+	metrics := scoutMetrics(&c.Case)
 	if i := slices.Index(metrics, runrecord.P99); i >= 0 && waitsForReplies(&c.Case.Case) {
 		if tails := pairing.Read(pairing.Valid(c.Complete()), runrecord.P99.Value); 2*tails.Lost > tails.Offered {
 			metrics[i] = runrecord.P90
@@ -49,8 +49,8 @@ func MetricsIn(c *pairing.PairedCase) []runrecord.Metric {
 	return metrics
 }
 
-// LeastMargins returns the margins that the noise of a scout's short trials demands of a metric.
-func LeastMargins(c *workload.Case, m runrecord.Metric) (fail, pass float64) {
+// leastScoutMargins returns the margins that the noise of a scout's short trials demands of a metric.
+func leastScoutMargins(c *workload.Case, m runrecord.Metric) (fail, pass float64) {
 	switch saturates := c.Load == workload.LoadSaturate; {
 	case waitsForReplies(c) && (m == runrecord.P99 || m == runrecord.P90):
 		return 1, 5 // it can double between equal servers, and a delayed ACK makes it 80 times as long
@@ -64,9 +64,9 @@ func LeastMargins(c *workload.Case, m runrecord.Metric) (fail, pass float64) {
 	return 0.2, 0.3
 }
 
-// Values reads a metric from valid pairs. What it leaves out does not depend on which side is head.
-func Values(pairs []*pairing.Pair, m runrecord.Metric) pairing.Values {
-	if pairing.LastingFloor(m) > 0 || m == runrecord.BurstTime || pairing.ClientDelaysIn(pairs, m).Found() {
+// scoutValues reads a metric from valid pairs. What it leaves out does not depend on which side is head.
+func scoutValues(pairs []*pairing.Pair, m runrecord.Metric) pairing.Values {
+	if pairing.SoakFloor(m) > 0 || m == runrecord.BurstTime || pairing.ClientDelaysIn(pairs, m).Found() {
 		return pairing.Judged(pairs, m)
 	}
 	values := pairing.Values{Inverted: m.HigherIsBetter()}
@@ -83,7 +83,7 @@ func Values(pairs []*pairing.Pair, m runrecord.Metric) pairing.Values {
 // shows reports whether a pair tells which server is worse in m. The bench's own delays only add to a latency, so in the lower one
 // they can hide a difference, but make none. Work that a server puts off until its rests flatters its rate, but counts in its CPU time.
 func shows(p *pairing.Pair, m runrecord.Metric) bool {
-	_, passMargin := LeastMargins(&p.Base.Case.Case, m)
+	_, passMargin := leastScoutMargins(&p.Base.Case.Case, m)
 	evident := max(2, 1+passMargin) // times
 	lower, higher := p.Base, p.Head
 	if m.Value(lower) > m.Value(higher) {

@@ -1,4 +1,4 @@
-package scout
+package verdict
 
 import (
 	"math"
@@ -10,32 +10,32 @@ import (
 	"felix/internal/record/runrecord"
 )
 
-// AgreeingPairs is the number of pairs after which a scout that still looks worse becomes a case of the gate.
-const AgreeingPairs = 2
+// agreeingPairs is the number of pairs after which a scout that still looks worse becomes a case of the gate.
+const agreeingPairs = 2
 
-// LooksWorse reports whether the median change of a metric lies beyond the middle between its margins. So one pair does not
+// looksWorse reports whether the median change of a metric lies beyond the middle between its margins. So one pair does not
 // clear a strong suspicion, but two do.
-func LooksWorse(changes []float64, failMargin, passMargin float64) bool {
+func looksWorse(changes []float64, failMargin, passMargin float64) bool {
 	middle := (failMargin + passMargin) / 2
 	return len(changes) > 0 && stat.Median(changes) > math.Log1p(middle)
 }
 
-// MayHideWorse reports whether the bench's delays may hide that head is worse in a latency that Values lacks. Stalls of the machine
+// delaysMayHideWorse reports whether the bench's delays may hide that head is worse in a latency that scoutValues lacks. Stalls of the machine
 // hit both sides alike, so it must not look worse as measured. They can also give base the tail that head has anyway, and no other
 // metric would show that. So several pairs must have a p99 of the messages that no stall has held up, and it must not look worse either.
-func MayHideWorse(pairs []*pairing.Pair, m runrecord.Metric, failMargin, passMargin float64) bool {
+func delaysMayHideWorse(pairs []*pairing.Pair, m runrecord.Metric, failMargin, passMargin float64) bool {
 	const pairsForTail = 3
 	if !slices.ContainsFunc(pairs, func(p *pairing.Pair) bool { return m.Obscured(p.Base) != nil || m.Obscured(p.Head) != nil }) {
 		return false
 	}
-	looksWorse := func(v pairing.Values) bool { return LooksWorse(v.Changes(), failMargin, passMargin) }
+	seemsWorse := func(v pairing.Values) bool { return looksWorse(v.Changes(), failMargin, passMargin) }
 	undelayed := pairing.Read(pairs, m.Undelayed)
-	tailIsOpen := m == runrecord.P99 && (undelayed.Offered-undelayed.Lost < pairsForTail || looksWorse(undelayed))
-	return tailIsOpen || looksWorse(pairing.Read(pairs, m.Value))
+	tailIsOpen := m == runrecord.P99 && (undelayed.Offered-undelayed.Lost < pairsForTail || seemsWorse(undelayed))
+	return tailIsOpen || seemsWorse(pairing.Read(pairs, m.Value))
 }
 
-// WhyLeftOut says why base cannot carry a scout, or returns "". One trial tells that, unless the bench or the machine has spoilt it.
-func WhyLeftOut(c *pairing.PairedCase) string {
+// whyLeftOut says why base cannot carry a scout, or returns "". One trial tells that, unless the bench or the machine has spoilt it.
+func whyLeftOut(c *pairing.PairedCase) string {
 	const chances = 2
 	pairs := c.Complete()
 	if len(pairs) == 0 || slices.ContainsFunc(pairs, func(p *pairing.Pair) bool { return p.Base == nil || pairing.IsValid(p.Base) }) {
@@ -51,9 +51,9 @@ func WhyLeftOut(c *pairing.PairedCase) string {
 	return found.Text
 }
 
-// HasOwnFault reports whether head has a fault in a scout that base cannot carry, and base does not share it. Falling behind under
+// hasOwnFault reports whether head has a fault in a scout that base cannot carry, and base does not share it. Falling behind under
 // such a load is none.
-func HasOwnFault(c *pairing.PairedCase) bool {
+func hasOwnFault(c *pairing.PairedCase) bool {
 	return slices.ContainsFunc(c.Pairs, func(p pairing.Pair) bool {
 		if !p.Head.HasFault() {
 			return false
@@ -64,8 +64,8 @@ func HasOwnFault(c *pairing.PairedCase) bool {
 	})
 }
 
-// SharesServer reports whether a scout has run on a server that starts too slowly for each scout to get its own.
-func SharesServer(c *pairing.PairedCase) bool {
+// sharesServer reports whether a scout has run on a server that starts too slowly for each scout to get its own.
+func sharesServer(c *pairing.PairedCase) bool {
 	kept := func(r *runrecord.Record) bool { return r != nil && r.ServerID != "" }
 	return slices.ContainsFunc(c.Pairs, func(p pairing.Pair) bool { return kept(p.Head) })
 }

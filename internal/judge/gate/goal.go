@@ -1,8 +1,4 @@
-// Package precision says when a ratio from pairs of trials is known as closely as --within asks, and how many pairs that will take.
-//
-// The rule looks only at the width of the interval, and not at where it lies, so it favours no answer. It does favour a moment
-// at which the pairs happen to agree, which costs the interval up to two points of its 95 %.
-package precision
+package gate
 
 import (
 	"errors"
@@ -13,11 +9,13 @@ import (
 	"felix/internal/small/quantity"
 )
 
+// A Goal looks only at the width of the interval, and not at where it lies, so it favours no answer.
+
 const (
-	// FewestPairs keeps a few pairs that agree by chance from ending the measuring.
-	FewestPairs = 10
-	// MaxPairs is the number of pairs after which a goal is given up.
-	MaxPairs = 500
+	// FewestGoalPairs keeps a few pairs that agree by chance from ending the measuring.
+	FewestGoalPairs = 10
+	// MaxGoalPairs is the number of pairs after which a goal is given up.
+	MaxGoalPairs = 500
 )
 
 // Goal is how far an interval may reach to either side, as a share of its ratio: 0.02 for 2 %. Zero stands for no goal.
@@ -60,23 +58,23 @@ func (g Goal) reach(e estimate.Comparison) float64 {
 }
 
 // IsMet reports whether the ratio is known closely enough.
-func (g Goal) IsMet(e estimate.Comparison) bool { return e.Pairs >= FewestPairs && g.reach(e) <= 1 }
+func (g Goal) IsMet(e estimate.Comparison) bool { return e.Pairs >= FewestGoalPairs && g.reach(e) <= 1 }
 
 // MorePairs estimates how many pairs are still to be run, after so many have given e. Those are more than e.Pairs if some were
 // dropped or shared a server. It returns 0 only if the goal is met or given up.
 func (g Goal) MorePairs(e estimate.Comparison, run int) int {
-	hopeless := e.Pairs == 0 && run >= FewestPairs
-	if g.IsMet(e) || hopeless || run >= MaxPairs {
+	hopeless := e.Pairs == 0 && run >= FewestGoalPairs
+	if g.IsMet(e) || hopeless || run >= MaxGoalPairs {
 		return 0
 	}
-	needed := float64(FewestPairs)
+	needed := float64(FewestGoalPairs)
 	if reach := g.reach(e); reach > 1 { // an interval narrows with the root of its pairs
 		needed = max(needed, float64(e.Pairs)*reach*reach)
 	}
 	if e.Pairs > 0 {
 		needed *= float64(run) / float64(e.Pairs)
 	}
-	return max(1, int(math.Ceil(min(needed, MaxPairs)))-run)
+	return max(1, int(math.Ceil(min(needed, MaxGoalPairs)))-run)
 }
 
 // Forecast returns the range in which the pairs still to be run are likely to lie. more is what MorePairs expects after run pairs,
@@ -84,9 +82,9 @@ func (g Goal) MorePairs(e estimate.Comparison, run int) int {
 // known is false while the pairs are too few to tell their noise.
 func Forecast(n, run int, more float64) (least, most float64, known bool) {
 	const standardErrors = 2
-	if n < FewestPairs || run >= MaxPairs || more <= 0 {
+	if n < FewestGoalPairs || run >= MaxGoalPairs || more <= 0 {
 		return 0, 0, false
 	}
 	doubt, done := math.Exp(standardErrors*math.Sqrt(2/float64(n-1))), float64(run)
-	return max(1, (done+more)/doubt-done), min((done+more)*doubt, MaxPairs) - done, true
+	return max(1, (done+more)/doubt-done), min((done+more)*doubt, MaxGoalPairs) - done, true
 }

@@ -1,4 +1,4 @@
-package gatefile
+package gate
 
 import (
 	"slices"
@@ -10,8 +10,10 @@ import (
 	"felix/presets"
 )
 
-// Default returns the default gate, which is that of a file that changes nothing.
-func Default(now time.Time) (*Gate, error) { return Parse(presets.GateFileName, []byte("{}"), now) }
+// DefaultFile returns the default gate, which is that of a file that changes nothing.
+func DefaultFile(now time.Time) (*File, error) {
+	return ParseFile(presets.GateFileName, []byte("{}"), now)
+}
 
 // inheritedBy returns what a file begins with: the default gate, or nothing if it names grids.
 func inheritedBy(root *yaml.Node) (d draft, err error) {

@@ -1,4 +1,4 @@
-package gatefile
+package gate
 
 import (
 	"errors"
@@ -20,7 +20,7 @@ const scoutWord = "scout"
 const longWord = "long"
 
 // UseGrids replaces the grids of the gate. One of g.CostGrids among them stays that, and so does g.Long. g.Scouts among them is proved.
-func (g *Gate) UseGrids(names []string) {
+func (g *File) UseGrids(names []string) {
 	if !slices.Contains(names, g.Long) {
 		g.Long = ""
 	}
@@ -45,7 +45,7 @@ func (e UnfitError) Unwrap() error { return e.Err }
 // settings is left out.
 //
 // find loads a grid by name or path.
-func (g *Gate) Grid(find func(name string) (*grid.Grid, error)) (*grid.Grid, error) {
+func (g *File) Grid(find func(name string) (*grid.Grid, error)) (*grid.Grid, error) {
 	merged := &grid.Grid{Name: "gate", Why: g.Why}
 	noMatch := errors.New("no case matches the key only")
 	plain := slices.DeleteFunc(slices.Clone(g.Grids), func(name string) bool { return name != "" && (name == g.Scouts || name == g.Long) })
@@ -114,7 +114,7 @@ func (g *Gate) Grid(find func(name string) (*grid.Grid, error)) (*grid.Grid, err
 // gridPath resolves the name of a grid file, first against the working directory and then against
 // the gate file's directory. If neither file exists, it returns name unchanged, because name may
 // refer to a built-in grid.
-func (g *Gate) gridPath(name string) string {
+func (g *File) gridPath(name string) string {
 	if filepath.IsAbs(name) || exists(name) {
 		return name
 	}

@@ -1,4 +1,4 @@
-package gatefile
+package gate
 
 import (
 	"bytes"
@@ -25,11 +25,11 @@ import (
 	"felix/internal/small/yamlfile"
 )
 
-// Gate is a parsed gate file, which says what to measure and when to fail. For example:
+// File is a parsed gate file, which says what to measure and when to fail. For example:
 //
 //	grids: [ci-latency, ci-throughput]
 //	fail_margin: 0.05 # fail if head is more than 5 % worse
-type Gate struct {
+type File struct {
 	Name  string   // path of the file
 	Why   string   // purpose of the gate; may be empty
 	Grids []string // the lists of workloads to measure, by built-in name or file path
@@ -49,33 +49,33 @@ type Gate struct {
 	Omits []string
 }
 
-// Load reads and parses the named gate file. See Parse.
-func Load(name string, now time.Time) (*Gate, error) {
+// loadFile reads and parses the named gate file. See ParseFile.
+func loadFile(name string, now time.Time) (*File, error) {
 	text, err := os.ReadFile(name)
 	if err != nil {
 		return nil, fmt.Errorf("gate: %w", err)
 	}
-	return Parse(name, text, now)
+	return ParseFile(name, text, now)
 }
 
-// Find is Load, but falls back on builtIn if there is no file of that name.
-func Find(name string, builtIn func(name string) (file string, text []byte), now time.Time) (*Gate, error) {
+// FindFile is loadFile, but falls back on builtIn if there is no file of that name.
+func FindFile(name string, builtIn func(name string) (file string, text []byte), now time.Time) (*File, error) {
 	if info, err := os.Stat(name); err != nil || info.IsDir() {
 		if file, text := builtIn(name); text != nil {
-			g, err := Parse(file, text, now)
+			g, err := ParseFile(file, text, now)
 			if err == nil {
 				g.Omits = nil // it lacks nothing by accident
 			}
 			return g, err
 		}
 	}
-	return Load(name, now)
+	return loadFile(name, now)
 }
 
-// Parse parses a gate from YAML. Missing keys are those of the default gate, unless the text names
+// ParseFile parses a gate from YAML. Missing keys are those of the default gate, unless the text names
 // grids: then they get the defaults of package verdict. Unknown keys and
 // invalid values are errors, which are prefixed with name. now decides which waivers have expired.
-func Parse(name string, text []byte, now time.Time) (*Gate, error) {
+func ParseFile(name string, text []byte, now time.Time) (*File, error) {
 	root, err := yamlfile.Root(text, name, "write a gate as lines of key: value, such as grids: [ci-latency]")
 	if err != nil {
 		return nil, err
@@ -88,7 +88,7 @@ func Parse(name string, text []byte, now time.Time) (*Gate, error) {
 	return g, nil
 }
 
-func parse(root *yaml.Node, now time.Time) (*Gate, error) {
+func parse(root *yaml.Node, now time.Time) (*File, error) {
 	if root == nil {
 		return nil, errors.New("the file is empty: want at least one key, such as grids or waivers")
 	}
@@ -118,7 +118,7 @@ func parse(root *yaml.Node, now time.Time) (*Gate, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Gate{
+	return &File{
 		Why:       strings.Join(strings.Fields(f.Why), " "), // on one line
 		Grids:     f.Grids,
 		CostGrids: f.CostGrids,
@@ -135,7 +135,7 @@ func parse(root *yaml.Node, now time.Time) (*Gate, error) {
 	}, nil
 }
 
-// file is the YAML form of a gate. Its fields are documented in Gate and verdict.Spec. Pointer
+// file is the YAML form of a gate. Its fields are documented in File and verdict.Spec. Pointer
 // fields distinguish an explicit zero from a missing key.
 type file struct {
 	Why              string             `yaml:"why"`

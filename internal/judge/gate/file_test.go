@@ -1,4 +1,4 @@
-package gatefile_test
+package gate_test
 
 import (
 	"strings"
@@ -7,19 +7,16 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"felix/internal/judge/gatefile"
+	"felix/internal/judge/gate"
 	"felix/internal/judge/verdict"
 	grids "felix/internal/plan/grid"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
-	_ "felix/internal/testkit/hermetic"
 	"felix/presets"
 )
 
-var now = time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
-
 func TestBuiltInGate(t *testing.T) {
-	g, err := gatefile.Parse(presets.GateFileName, presets.Gate(), now)
+	g, err := gate.ParseFile(presets.GateFileName, presets.Gate(), now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +78,7 @@ func TestWhichGatesScout(t *testing.T) {
 		{"thorough", thorough, nil, true, false},
 		{"a file without the key", []byte("grids: [ci-latency]"), nil, false, false},
 	} {
-		g, err := gatefile.Parse("g.yml", tt.text, now)
+		g, err := gate.ParseFile("g.yml", tt.text, now)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -117,7 +114,7 @@ sentinel_optional: true
 noise_floor: {p50_ns: 0.04}
 waivers: [{metric: p50_ns, cell: c, ceiling: 0.3, reason: known, expiry: 2027-01-31}]
 `
-	g, err := gatefile.Parse("g.yml", []byte("\ufeff"+strings.ReplaceAll(text, "\n", "\r\n")), now)
+	g, err := gate.ParseFile("g.yml", []byte("\ufeff"+strings.ReplaceAll(text, "\n", "\r\n")), now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,24 +130,24 @@ waivers: [{metric: p50_ns, cell: c, ceiling: 0.3, reason: known, expiry: 2027-01
 }
 
 func TestFileWithoutGridsChangesTheDefault(t *testing.T) {
-	for text, change := range map[string]func(*gatefile.Gate){
-		"on_inconclusive: fail":       func(g *gatefile.Gate) { g.Spec.Inconclusive = verdict.FailInconclusive },
-		"fail_margin: 15%":            func(g *gatefile.Gate) { g.Spec.FailMargin, g.Spec.PassMargin = 0.15, 0.15 },
-		"fail_margin: 8%":             func(g *gatefile.Gate) { g.Spec.FailMargin = 0.08 },
-		"pass_margin: 3%":             func(g *gatefile.Gate) { g.Spec.FailMargin, g.Spec.PassMargin = 0.03, 0.03 },
-		"memory: false":               func(g *gatefile.Gate) { g.Spec.Memory = false },
-		"guards: []":                  func(g *gatefile.Gate) { g.Spec.Guards = nil },
-		"scouts: ci-scouts":           func(g *gatefile.Gate) { g.DefaultScouts = false },
-		"scouts: ''":                  func(g *gatefile.Gate) { g.Scouts, g.DefaultScouts, g.Spec.Scouting = "", false, false },
-		"margins: {p99: {fail: 25%}}": func(g *gatefile.Gate) { g.Spec.Margins[runrecord.P99] = verdict.Margin{Fail: 0.25, Pass: 0.3} },
+	for text, change := range map[string]func(*gate.File){
+		"on_inconclusive: fail":       func(g *gate.File) { g.Spec.Inconclusive = verdict.FailInconclusive },
+		"fail_margin: 15%":            func(g *gate.File) { g.Spec.FailMargin, g.Spec.PassMargin = 0.15, 0.15 },
+		"fail_margin: 8%":             func(g *gate.File) { g.Spec.FailMargin = 0.08 },
+		"pass_margin: 3%":             func(g *gate.File) { g.Spec.FailMargin, g.Spec.PassMargin = 0.03, 0.03 },
+		"memory: false":               func(g *gate.File) { g.Spec.Memory = false },
+		"guards: []":                  func(g *gate.File) { g.Spec.Guards = nil },
+		"scouts: ci-scouts":           func(g *gate.File) { g.DefaultScouts = false },
+		"scouts: ''":                  func(g *gate.File) { g.Scouts, g.DefaultScouts, g.Spec.Scouting = "", false, false },
+		"margins: {p99: {fail: 25%}}": func(g *gate.File) { g.Spec.Margins[runrecord.P99] = verdict.Margin{Fail: 0.25, Pass: 0.3} },
 	} {
-		want, err := gatefile.Parse("g.yml", presets.Gate(), now)
+		want, err := gate.ParseFile("g.yml", presets.Gate(), now)
 		if err != nil {
 			t.Fatal(err)
 		}
 		want.DefaultGrids, want.DefaultScouts = true, true
 		change(want)
-		got, err := gatefile.Parse("g.yml", []byte(text), now)
+		got, err := gate.ParseFile("g.yml", []byte(text), now)
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s: error %v (-want +got):\n%s", text, err, diff)
 		}
@@ -158,11 +155,11 @@ func TestFileWithoutGridsChangesTheDefault(t *testing.T) {
 }
 
 func TestValuesAsInFlags(t *testing.T) {
-	plain, err := gatefile.Parse("g.yml", []byte("grids: [fast]\nfail_margin: 0.07\nlooks: [20]\nsentinel_optional: true"), now)
+	plain, err := gate.ParseFile("g.yml", []byte("grids: [fast]\nfail_margin: 0.07\nlooks: [20]\nsentinel_optional: true"), now)
 	if err != nil {
 		t.Fatal(err)
 	}
-	typed, err := gatefile.Parse("g.yml", []byte("grids: [fast]\nfail_margin: 7 %\nlooks: ['20']\nsentinel_optional: 'TRUE'"), now)
+	typed, err := gate.ParseFile("g.yml", []byte("grids: [fast]\nfail_margin: 7 %\nlooks: ['20']\nsentinel_optional: 'TRUE'"), now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -192,12 +189,12 @@ func TestBrokenFiles(t *testing.T) {
 		{"no YAML", "grids: [", "g.yml"},
 		{"a key twice", "grids: [fast]\ngrids: [quick]", "already"},
 	} {
-		_, err := gatefile.Parse("g.yml", []byte(tt.text), now)
+		_, err := gate.ParseFile("g.yml", []byte(tt.text), now)
 		if err == nil || !strings.Contains(err.Error(), tt.want) || !strings.HasPrefix(err.Error(), "g.yml:") {
 			t.Errorf("%s: error %v, want g.yml and %q", tt.why, err, tt.want)
 		}
 	}
-	g, err := gatefile.Parse("g.yml", []byte("grids: [fsat]"), now)
+	g, err := gate.ParseFile("g.yml", []byte("grids: [fsat]"), now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -210,7 +207,7 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte("grids: [fast]\nlooks: [20]\nwaivers: [{metric: p50_ns}]"))
 	f.Add([]byte("a: &a [*a]"))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		if g, err := gatefile.Parse("g.yml", text, now); err == nil && len(g.Grids) == 0 {
+		if g, err := gate.ParseFile("g.yml", text, now); err == nil && len(g.Grids) == 0 {
 			t.Error("a gate without grids")
 		}
 	})
@@ -225,7 +222,7 @@ func TestWhichFilesWatch(t *testing.T) {
 		"grids: [fast]\nwatch: true":  true,
 		"metrics: [p50]\nwatch: true": true,
 	} {
-		g, err := gatefile.Parse("g.yml", []byte(text), now)
+		g, err := gate.ParseFile("g.yml", []byte(text), now)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -241,7 +238,7 @@ func TestScoutWithCoresOfItsOwnIsProved(t *testing.T) {
 		"broker=0-1,pub=0-1,sub=0-1": nil,
 		"broker=0-1,pub=2-3,sub=2-3": {"scout=several-cpus"},
 	} {
-		g, err := gatefile.Default(now)
+		g, err := gate.DefaultFile(now)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -268,7 +265,7 @@ func TestScoutWithCoresOfItsOwnIsProved(t *testing.T) {
 }
 
 func TestAllowMissingKnowsShortNames(t *testing.T) {
-	g, err := gatefile.Parse("g.yml", []byte("allow_missing: [p99, p50_ns, payload=256 batch=1]"), now)
+	g, err := gate.ParseFile("g.yml", []byte("allow_missing: [p99, p50_ns, payload=256 batch=1]"), now)
 	if err != nil {
 		t.Fatal(err)
 	}

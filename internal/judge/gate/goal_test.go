@@ -1,4 +1,4 @@
-package precision_test
+package gate_test
 
 import (
 	"math"
@@ -9,13 +9,12 @@ import (
 
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/estimate"
-	"felix/internal/judge/precision"
+	"felix/internal/judge/gate"
 	"felix/internal/judge/stat"
-	_ "felix/internal/testkit/hermetic"
 	"felix/internal/testkit/racetest"
 )
 
-const goal precision.Goal = 0.02
+const goal gate.Goal = 0.02
 
 func TestMorePairs(t *testing.T) {
 	for _, tt := range []struct {
@@ -89,7 +88,7 @@ func TestFirstForecastHoldsThePairsNeeded(t *testing.T) {
 			more = goal.MorePairs(estimate.OfPairs(estimate.Pairs, changes), len(changes))
 			if !known {
 				at = len(changes)
-				least, most, known = precision.Forecast(at, at, float64(more))
+				least, most, known = gate.Forecast(at, at, float64(more))
 			}
 		}
 		if known {

@@ -1,4 +1,4 @@
-package gatefile
+package gate
 
 import (
 	"cmp"

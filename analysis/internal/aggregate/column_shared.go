@@ -4,7 +4,6 @@ import (
 	"strconv"
 	"strings"
 
-	"felix/internal/judge/bycase"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
@@ -118,7 +117,7 @@ var buildColumns = []column[*runrecord.Build]{
 		func(b *runrecord.Build) bool { return b.PGO }),
 	text("build_flags",
 		"build flags that distort the figures: race, coverage, unoptimized; joined by semicolons",
-		func(b *runrecord.Build) string { return joined(bycase.DistortingFlags(b)) }),
+		func(b *runrecord.Build) string { return joined(b.DistortingFlags()) }),
 }
 
 // distributionColumns returns the sample count and percentile columns for one kind of latency. Every

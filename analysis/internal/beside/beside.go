@@ -13,6 +13,7 @@ import (
 	"felix/internal/judge/estimate"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/pairing"
+	"felix/internal/judge/unvaried"
 	"felix/internal/plan/casekey"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
@@ -75,7 +76,7 @@ func (c *Case) Machine() string {
 // Ratio returns head/base in a metric.
 func (c *Case) Ratio(m runrecord.Metric) estimate.Comparison {
 	var pairs pairing.Values
-	if !c.Base.Measuring.MixesOrigins(c.Head.Measuring, m) {
+	if c.Base.Obstacles(unvaried.OtherOrigin, c.Head.MeasuredCase, m) == 0 {
 		pairs = bycase.PairsOf(c.Base.MeasuredCase, c.Head.MeasuredCase, m)
 	}
 	return pairs.Estimate()
@@ -88,7 +89,7 @@ func (c *Case) Figure(m runrecord.Metric, joints ...Link) bycase.Figure {
 	f := bycase.Figure{
 		Metric: m, N: e.Pairs, Median: e.Ratio, Low: e.Low, High: e.High, Coverage: e.Coverage, Worst: math.NaN(), Spread: math.NaN(),
 		Reported: e.Pairs > 0 && c.Head.Figure(m).Reported,
-		Obscured: c.Base.Figure(m).Obscured || c.Head.Figure(m).Obscured || !c.Base.Measuring.Comparable(c.Head.Measuring, m),
+		Obscured: c.Base.Figure(m).Obscured || c.Head.Figure(m).Obscured || c.Base.Obstacles(unvaried.OtherMeasuring, c.Head.MeasuredCase, m) != 0,
 	}
 	if f.N < 2 {
 		f.Low, f.High = math.NaN(), math.NaN()

@@ -42,7 +42,7 @@ func buildOf(s *store.Session, x *gate.Experiment, arm int, c *bycase.MeasuredCa
 	case a.ServeDir != "": // built from a commit of another repository
 		b.name = commit
 	case isFelix:
-		b.pgo, b.brokerOnly, b.flags = a.Build.PGO, x.Bench == gate.BenchHead, strings.Join(bycase.DistortingFlags(&a.Build), "+")
+		b.pgo, b.brokerOnly, b.flags = a.Build.PGO, x.Bench == gate.BenchHead, strings.Join(a.Build.DistortingFlags(), "+")
 		// The measuring code of head makes the tree of base dirty, and another one whenever that code changes.
 		if clean := !optional.OrZero(a.Build.Dirty) || arm == 0 && x.BenchInBase; clean {
 			b.name = commit

@@ -126,7 +126,7 @@ func (m *Matched) compareAlong(way route) []Row {
 	var whyNotJudged string
 	for _, l := range links {
 		arms := Matched{Base: l.Base.MeasuredCase, Head: l.Head.MeasuredCase}
-		whyNotJudged = cmp.Or(whyNotJudged, arms.whyNotJudged())
+		whyNotJudged = cmp.Or(whyNotJudged, arms.whyNotJudged(unfit))
 	}
 	rows := m.withWatched(append(m.newRows(), m.countedRows()...), func(metric runrecord.Metric) float64 {
 		r := m.newRow(metric)

@@ -132,7 +132,7 @@ func (c *Comparison) conclude(matched []Matched) {
 // compareUnpaired compares the base and head cells as independent samples. Trials of two sessions cannot
 // be paired, because they ran at different times.
 func (m *Matched) compareUnpaired(effects *bycase.SpeedEffects) []Row {
-	whyNotJudged := cmp.Or(m.whyNotJudged(), m.whyImposed())
+	whyNotJudged := m.whyNotJudged(unfit | unvaried.Imposed)
 	judged := whyNotJudged == ""
 	rows := m.newRows()
 	if judged {

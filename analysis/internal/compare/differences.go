@@ -46,12 +46,29 @@ func (m *Matched) unvaried() unvaried.Differences {
 	return unvaried.Find(m.Base.Side(pairing.Base), m.Head.Side(pairing.Head))
 }
 
-// whyImposed returns the reason not to judge two sessions of one system that the bench has run differently, or "".
-func (m *Matched) whyImposed() string {
-	if m.Base.Case.System != m.Head.Case.System {
-		return ""
+// unfit are the obstacles to judging any figure of two cells.
+const unfit = unvaried.UnknownHost | unvaried.Unfit
+
+// whyNotJudged names the first of the asked obstacles that stands between the sides of m, or returns "".
+func (m *Matched) whyNotJudged(asked unvaried.Obstacles, metrics ...runrecord.Metric) string {
+	base, head := m.Base.Side(pairing.Base), m.Head.Side(pairing.Head)
+	switch found := asked.Between(base, head, metrics...); {
+	case found.Has(unvaried.UnknownHost):
+		return "a host is not known"
+	case found.Has(unvaried.OtherHost):
+		return "hosts differ"
+	case found.Has(unvaried.Instrumented):
+		return "perturbed by instruments"
+	case found.Has(unvaried.DistortingBuild):
+		return "built with " + strings.Join(unvaried.BuildFlags.Values(base, head), " or ")
+	case found.Has(unvaried.Imposed):
+		return unvaried.Find(base, head).Imposed().Brief()
+	case found.Has(unvaried.OtherMeasuring):
+		return runrecord.MeasuringChanged
+	case found.Has(unvaried.OtherOrigin):
+		return runrecord.OriginsDiffer
 	}
-	return m.unvaried().Imposed().Brief()
+	return ""
 }
 
 // noteUnvaried sets c.Unvaried. The sides must have their names.
@@ -68,7 +85,7 @@ func (c *Comparison) noteUnvaried(matched []Matched) {
 
 // measuringChanged reports whether the sides of m were measured so differently that one of its results cannot be judged.
 func measuringChanged(m Matched) bool {
-	return m.Base.N > 0 && m.Head.N > 0 && !m.Base.Measuring.Comparable(m.Head.Measuring, m.Base.Case.ComparedMetrics()...)
+	return m.Base.Obstacles(unvaried.OtherMeasuring, m.Head, m.Base.Case.ComparedMetrics()...) != 0
 }
 
 // versionChanges returns a sentence for each change of the version of a server or its client library. Two different
@@ -105,17 +122,17 @@ var attributes = []attribute{
 		title:       "hosts differ",
 		ofHost:      true,
 		consequence: "ratios between hosts are only shown, not judged",
-		valueOf:     func(c *bycase.MeasuredCase) string { return cmp.Or(c.Host, "unknown") },
+		valueOf:     aspect(unvaried.Host, "unknown"),
 	},
 	{
 		title:       "build flags differ",
 		consequence: "figures of such builds are not judged",
-		valueOf:     func(c *bycase.MeasuredCase) string { return cmp.Or(distortingFlags(c), "plain") },
+		valueOf:     aspect(unvaried.BuildFlags, "plain"),
 	},
 	{
 		title:       "the compiler's profile differs",
 		consequence: "this can explain a difference",
-		valueOf:     pgoText,
+		valueOf:     aspect(unvaried.Profile, ""),
 	},
 	{
 		title:       "bench digest differs",
@@ -125,15 +142,15 @@ var attributes = []attribute{
 	{
 		title:       "instruments differ",
 		consequence: "perturbed figures are not judged",
-		valueOf:     func(c *bycase.MeasuredCase) string { return cmp.Or(strings.Join(c.Perturbed, "+"), "none") },
+		valueOf:     aspect(unvaried.Instruments, "none"),
 	},
 	{
 		title:   "Go differs",
-		valueOf: func(c *bycase.MeasuredCase) string { return cmp.Or(c.Build.Go, "unknown") },
+		valueOf: aspect(unvaried.Go, "unknown"),
 	},
 	{
 		title:   "quic-go differs",
-		valueOf: func(c *bycase.MeasuredCase) string { return optional.Text(c.Build.QuicGo) },
+		valueOf: aspect(unvaried.QuicGo, "unknown"),
 	},
 	{
 		title: "the clients' queue, connections or lead differ",
@@ -180,11 +197,8 @@ func (a attribute) describeChange(matched []Matched) string {
 	return sentence
 }
 
-func pgoText(c *bycase.MeasuredCase) string {
-	if c.Build.PGO {
-		return "with"
-	}
-	return "without"
+func aspect(a unvaried.Aspect, absent string) func(*bycase.MeasuredCase) string {
+	return func(c *bycase.MeasuredCase) string { return cmp.Or(c.Setup()[a], absent) }
 }
 
 func benchDigestText(c *bycase.MeasuredCase) string {

@@ -128,7 +128,7 @@ func compareMain(rounds *effect.Rounds, factor string, base, head *bycase.Measur
 	m := Matched{Base: base, Head: head}
 	r := m.newRow(base.Main.Metric)
 	r.Comparison = rounds.Between(factor, base, head)
-	r.setFinding(cmp.Or(m.whyNotJudged(), m.whyNoPairs()))
+	r.setFinding(cmp.Or(m.whyNotJudged(unfit), m.whyNoPairs()))
 	return &r
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"felix/internal/judge/bycase"
 	"felix/internal/plan/casekey"
@@ -148,34 +147,4 @@ func byCase(all []bycase.MeasuredCase, idOf func(*bycase.MeasuredCase) string) (
 // instruments, such as a profiler.
 func settingsKey(c *bycase.MeasuredCase) string {
 	return fmt.Sprintf("%q %q %q %q", c.Perturbed, c.Env, c.Lossless, c.Config) // fmt sorts the keys of a map
-}
-
-// whyNotJudged returns the reason why the ratio of the two cells must not be called better or worse,
-// or "" if the cells are comparable. They are comparable if both ran on the same host, and neither an
-// instrument, such as a profiler, nor a build flag distorted their figures.
-func (m *Matched) whyNotJudged() string {
-	base, head := m.Base, m.Head
-	switch {
-	case base.Host == "" || head.Host == "":
-		return "a host is not known"
-	case base.Host != head.Host:
-		return "hosts differ"
-	case len(base.Perturbed) > 0 || len(head.Perturbed) > 0:
-		return "perturbed by instruments"
-	}
-	return describeDistortingFlags(base, head)
-}
-
-// describeDistortingFlags returns a text such as "built with race", or "" if both builds are plain.
-func describeDistortingFlags(base, head *bycase.MeasuredCase) string {
-	flags := slices.DeleteFunc([]string{distortingFlags(base), distortingFlags(head)}, func(f string) bool { return f == "" })
-	if len(flags) == 0 {
-		return ""
-	}
-	return "built with " + strings.Join(slices.Compact(flags), " or ")
-}
-
-// distortingFlags names the build flags that distort figures, as "race+coverage", or returns "".
-func distortingFlags(c *bycase.MeasuredCase) string {
-	return strings.Join(bycase.DistortingFlags(&c.Build), "+")
 }

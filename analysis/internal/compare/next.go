@@ -10,6 +10,7 @@ import (
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/gate"
+	"felix/internal/judge/unvaried"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/workload"
 	"felix/internal/record/store"
@@ -90,8 +91,8 @@ func (r *Row) isOpen() bool {
 		return r.Reach() >= matters.Size()
 	case r.Finding == NotJudged: // pairs have one host and one bench, and may find a quieter moment
 		obscured := r.Base.Figure.Obscured || r.Head.Figure.Obscured
-		imposed := r.matched().whyImposed() != ""
-		return r.Main && (obscured || imposed || r.Base.Host != r.Head.Host || !r.Base.Measuring.Comparable(r.Head.Measuring, r.Metric))
+		const mended = unvaried.OtherHost | unvaried.Imposed | unvaried.OtherMeasuring
+		return r.Main && (obscured || r.Base.Obstacles(mended, r.Head.MeasuredCase, r.Metric) != 0)
 	}
 	return r.Main && r.Finding == Few
 }

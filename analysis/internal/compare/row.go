@@ -10,6 +10,7 @@ import (
 	"felix/internal/judge/estimate"
 	"felix/internal/judge/explain"
 	"felix/internal/judge/stat"
+	"felix/internal/judge/unvaried"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
@@ -141,6 +142,7 @@ func (r *Row) speeds(values []float64) []float64 {
 
 // setFinding sets Finding and Why. A non-empty whyNotJudged is the reason to withhold judgement.
 func (r *Row) setFinding(whyNotJudged string) {
+	whyNotMetric := r.matched().whyNotJudged(unvaried.OtherMeasuring|unvaried.OtherOrigin, r.Metric)
 	switch {
 	case math.IsNaN(r.Ratio):
 		r.Finding = NoRatio
@@ -148,11 +150,8 @@ func (r *Row) setFinding(whyNotJudged string) {
 	case whyNotJudged != "":
 		r.Finding = NotJudged
 		r.Why = whyNotJudged
-	case !r.Base.Measuring.Comparable(r.Head.Measuring, r.Metric):
-		r.Finding, r.Why = NotJudged, r.Label+": "+runrecord.MeasuringChanged
-		r.SlowP = math.NaN()
-	case r.Base.Measuring.MixesOrigins(r.Head.Measuring, r.Metric):
-		r.Finding, r.Why = NotJudged, r.Label+": "+runrecord.OriginsDiffer
+	case whyNotMetric != "":
+		r.Finding, r.Why = NotJudged, r.Label+": "+whyNotMetric
 		r.SlowP = math.NaN()
 	case r.Base.Figure.Obscured || r.Head.Figure.Obscured:
 		r.Finding, r.Why = NotJudged, r.Label+": "+bycase.MarkObscured.Words()
@@ -218,7 +217,7 @@ func (r *Row) WhyFor(sides contrast.Sides) string {
 // A base trial and a head trial form a pair if they have the same pair number. The two ran close
 // together, so drift in the machine's speed barely affects their ratio.
 func (m *Matched) compareInPairs() []Row {
-	whyNotJudged := cmp.Or(m.whyNotJudged(), m.whyNoPairs())
+	whyNotJudged := cmp.Or(m.whyNotJudged(unfit), m.whyNoPairs())
 	judged := whyNotJudged == ""
 	// The arms of an A/B test should be equally fast, so head's slow trials are judged against base.
 	// Two payloads, for example, need not be, so there each side is judged on its own.

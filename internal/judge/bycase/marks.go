@@ -69,7 +69,7 @@ func (c *MeasuredCase) forbiddingMarks() []Mark {
 	marks.addIf(MarkUndersized, c.anyUsedTrial(wasUndersized))
 	marks.addIf(MarkPerturbed, len(c.Perturbed) > 0)
 	marks.addIf(MarkObscured, c.Main.Obscured)
-	marks.addIf(MarkBuild, len(DistortingFlags(&c.Build)) > 0)
+	marks.addIf(MarkBuild, len(c.Build.DistortingFlags()) > 0)
 	return marks
 }
 
@@ -126,21 +126,6 @@ func wasUndersized(t *Trial) bool {
 
 func hasUnknownNoise(t *Trial) bool { return t.Noise == "" }
 func wasUncalibrated(t *Trial) bool { return t.Uncalibrated }
-
-// DistortingFlags returns the compiler options of b that distort measurements: "race", "coverage" and "unoptimized".
-func DistortingFlags(b *runrecord.Build) []string {
-	var options []string
-	if b.Race {
-		options = append(options, "race")
-	}
-	if b.Coverage {
-		options = append(options, "coverage")
-	}
-	if !b.Optimized {
-		options = append(options, "unoptimized")
-	}
-	return options
-}
 
 // QuotabilitySummary returns a sentence that says how many cases may be quoted in a publication, and why the
 // others may not. For example:

@@ -6,19 +6,29 @@ import (
 	"felix/internal/judge/unvaried"
 	"felix/internal/plan/casekey"
 	"felix/internal/plan/workload"
+	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 )
 
-// Side returns the trials that give the figures of c, for unvaried.Find.
+// Side returns the trials that give the figures of c.
 func (c *MeasuredCase) Side(name string) unvaried.Side {
-	s := unvaried.Side{Name: name, Case: &c.Case, Host: c.Host, Env: c.Env}
+	s := unvaried.Side{Name: name, Case: &c.Case, Host: c.Host, Env: c.Env, Measuring: c.Measuring}
+	s.Setups = map[unvaried.Setup]int{c.Setup(): c.N}
 	for i := range c.Trials {
 		if t := &c.Trials[i]; t.Used() {
 			s.Trials = append(s.Trials, t.conditions)
 		}
 	}
 	return s
+}
+
+// Setup returns what was fixed before the trials of c started.
+func (c *MeasuredCase) Setup() unvaried.Setup { return unvaried.SetupOf(c.Host, &c.Build, c.Perturbed) }
+
+// Obstacles returns those of the asked ones that keep c from being compared with head in the metrics.
+func (c *MeasuredCase) Obstacles(asked unvaried.Obstacles, head *MeasuredCase, metrics ...runrecord.Metric) unvaried.Obstacles {
+	return asked.Between(c.Side(""), head.Side(""), metrics...)
 }
 
 // Unvaried holds what differs in a table although the user has not varied it.

@@ -6,6 +6,7 @@ import (
 
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/estimate"
+	"felix/internal/judge/unvaried"
 	"felix/internal/plan/casekey"
 	"felix/internal/record/runrecord"
 )
@@ -31,8 +32,7 @@ type kind struct {
 func families(all []bycase.MeasuredCase, names bycase.Names) (list []*family) {
 	for i := range all {
 		c := &all[i]
-		distorted := len(c.Perturbed) > 0 || len(bycase.DistortingFlags(&c.Build)) > 0
-		if distorted || c.Main.Obscured || c.Case.Overload {
+		if c.Obstacles(unvaried.Unfit, c) != 0 || c.Main.Obscured || c.Case.Overload {
 			continue
 		}
 		own := kind{c.Case.RunKind().Place, c.Case.Label(c.Main.Metric)}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"felix/internal/judge/unvaried"
 	"felix/internal/plan/casekey"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
@@ -79,7 +80,7 @@ func (c *Case) ChangedSettings() (clauses []string) {
 
 // measuredAlike reports whether the ways in which the sides were measured allow a comparison of the metrics.
 func (t *Trials) measuredAlike(metrics ...runrecord.Metric) bool {
-	return len(t.Base) == 0 || len(t.Head) == 0 || runrecord.MeasuringOf(t.Base...).Comparable(runrecord.MeasuringOf(t.Head...), metrics...)
+	return unvaried.OtherMeasuring.Between(unvaried.SideOf("", t.Base), unvaried.SideOf("", t.Head), metrics...) == 0
 }
 
 // versionsOf returns the first versions of another system that the records know.

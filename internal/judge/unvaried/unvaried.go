@@ -1,7 +1,8 @@
-// Package unvaried finds the conditions in which trials differ although the user has not varied them: the threads in use, a
-// switch of them during the measurement, the kind of load, and the binding to CPUs.
+// Package unvaried says whether sides differ in more than what the user has varied.
 //
-// Every table, comparison and explanation asks Find. It names a difference in its first lines, and then gives no other cause.
+// Obstacles.Between says whether two sides are comparable at all. Find names the conditions that can differ without being asked for:
+// the threads in use, a switch of them during the measurement, the kind of load, and the binding to CPUs. Every table, comparison
+// and explanation names such a difference in its first lines, and then gives no other cause.
 package unvaried
 
 import (
@@ -20,14 +21,18 @@ type Side struct {
 	Host   string
 	Env    map[string]string
 	Trials []Conditions
+
+	Setups    map[Setup]int // counts the trials
+	Measuring runrecord.Measuring
 }
 
 // SideOf returns the side that the records form.
 func SideOf(name string, records []*runrecord.Record) Side {
-	s := Side{Name: name}
+	s := Side{Name: name, Setups: map[Setup]int{}, Measuring: runrecord.MeasuringOf(records...)}
 	for _, r := range records {
 		s.Case, s.Host, s.Env = &r.Case, r.Host.Fingerprint, r.Env
 		s.Trials = append(s.Trials, Of(r))
+		s.Setups[SetupOf(s.Host, &r.Build, r.Perturbed)]++
 	}
 	return s
 }

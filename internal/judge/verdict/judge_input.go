@@ -6,12 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/unvaried"
-	"felix/internal/plan/casekey"
 	"felix/internal/record/runrecord"
 )
 
@@ -63,49 +61,54 @@ func (j *judge) checkFlaws() (decided bool) {
 // also adds the warnings about the trials to v.Notes.
 func (v *Verdict) checkComparable(s *Spec, examined []examinedCase) (decided bool) {
 	trials := validTrials(examined)
-	builds := buildsOf(trials)
-	if reasons := slices.Concat(unfitSetups(trials), builds.mixed(), builds.differentToolchains(), s.differentMetrics(trials)); len(reasons) > 0 {
+	base, head := sidesOf(trials)
+	found := (unvaried.Unfit | unvaried.MixedBuilds | unvaried.OtherToolchain | unvaried.OtherBench).Between(base, head)
+	if reasons := append(unfitReasons(found, base, head), s.differentMetrics(trials)...); len(reasons) > 0 {
 		v.cannotJudge(reasons...)
 		return true
 	}
-	v.Notes, v.Unvaried = append(v.Notes, trialNotes(trials)...), unvariedReasons(examined)
-	if slices.ContainsFunc(examined, measuringChanged) { // the records tell that even if a build has no digest
-		v.Outcome = Inconclusive
-		v.Reasons = append(v.Reasons, Reason{Code: CodeUnusable}.Saying("%s; measure both sides with matrix ab --bench head", runrecord.MeasuringChanged))
-		return true
+	v.Notes = append(v.Notes, trialNotes(trials)...)
+	if unvaried.Profile.Differs(base, head) {
+		v.Notes = append(v.Notes, Reason{}.Saying("only one arm was compiled with PGO, which can explain a difference"))
 	}
-	if builds.differIn(benchFact) {
-		v.Outcome = Inconclusive
-		v.Reasons = append(v.Reasons, Reason{Code: CodeUnusable}.Saying(
+	var differing unvaried.Differences
+	for i := range examined {
+		e := &examined[i]
+		base, head := e.sides()
+		differing = append(differing, unvaried.Find(base, head).In(e.paired.Name)...)
+		found |= unvaried.OtherMeasuring.Between(base, head, e.gated...) // the records tell that even if a build has no digest
+	}
+	v.Unvaried = unvariedReasons(differing)
+	switch unusable := (Reason{Code: CodeUnusable}); {
+	case found.Has(unvaried.OtherMeasuring):
+		v.Reasons = append(v.Reasons, unusable.Saying("%s; measure both sides with matrix ab --bench head", runrecord.MeasuringChanged))
+	case found.Has(unvaried.OtherBench):
+		v.Reasons = append(v.Reasons, unusable.Saying(
 			"the benchmark harness differs between %s and %s (bench_digest): measure both with matrix ab --bench head", BaseSide, HeadSide))
-		return true
+	default:
+		return false
 	}
-	return false
+	v.Outcome = Inconclusive
+	return true
+}
+
+// sides returns the valid pairs of the case. Their names are the verbs of a Reason, which gets the real ones when it is printed.
+func (e *examinedCase) sides() (base, head unvaried.Side) {
+	var ofBase, ofHead []*runrecord.Record
+	for _, p := range e.validPairs {
+		ofBase, ofHead = append(ofBase, p.Base), append(ofHead, p.Head)
+	}
+	return unvaried.SideOf("%[1]s", ofBase), unvaried.SideOf("%[2]s", ofHead)
 }
 
 // unvariedReasons names each condition in which the valid pairs of some case differ between the arms.
-func unvariedReasons(examined []examinedCase) (reasons []Reason) {
-	const baseVerb, headVerb = "%[1]s", "%[2]s" // the sides get their names when the reason is printed
-	var found unvaried.Differences
-	for i := range examined {
-		e := &examined[i]
-		var base, head []*runrecord.Record
-		for _, p := range e.validPairs {
-			base, head = append(base, p.Base), append(head, p.Head)
-		}
-		found = append(found, unvaried.Find(unvaried.SideOf(baseVerb, base), unvaried.SideOf(headVerb, head)).In(e.paired.Name)...)
-	}
+func unvariedReasons(found unvaried.Differences) (reasons []Reason) {
 	for _, d := range found.Briefly() {
 		reason := Reason{Case: d.Case}
 		d.Case = ""
 		reasons = append(reasons, reason.Saying(d.String(), BaseSide, HeadSide))
 	}
 	return reasons
-}
-
-// measuringChanged reports whether an older bench has distorted a judged metric on one side of the case.
-func measuringChanged(e examinedCase) bool {
-	return slices.ContainsFunc(e.validPairs, func(p *pairing.Pair) bool { return !p.MeasuredAlike(e.gated...) })
 }
 
 // A comparison must be fair before any statistics are computed: both arms must have run the same cases
@@ -181,52 +184,40 @@ func validTrials(cases []examinedCase) []armTrial {
 	return trials
 }
 
-// unfitSetups finds trials on different hosts, with instruments, or of builds whose options change the program's speed.
-func unfitSetups(trials []armTrial) (reasons []Reason) {
-	hosts, instruments, options := map[string]int{}, map[string]int{}, map[string]map[string]int{pairing.Base: {}, pairing.Head: {}}
+// sidesOf sorts the trials of all cases by their arm.
+func sidesOf(trials []armTrial) (base, head unvaried.Side) {
+	arms := map[string][]*runrecord.Record{}
 	for _, t := range trials {
-		hosts[t.Host.Fingerprint]++
-		for _, instrument := range t.Perturbed {
-			instruments[instrument]++
-		}
-		for option, used := range map[string]bool{"-race": t.Build.Race, "coverage": t.Build.Coverage, "-N (not optimised)": !t.Build.Optimized} {
-			if used {
-				options[t.arm][option]++
-			}
-		}
+		arms[t.arm] = append(arms[t.arm], t.Record)
 	}
-	unusable := Reason{Code: CodeUnusable}
-	if delete(hosts, ""); len(hosts) > 1 {
-		reasons = append(reasons, unusable.Saying("the trials ran on different hosts, which cannot be compared: %s", formatCounts(hosts)))
-	}
-	if len(instruments) > 0 {
-		reasons = append(reasons, unusable.Saying("instruments disturbed the trials: %s", formatCounts(instruments)))
-	}
-	for _, arm := range []string{pairing.Base, pairing.Head} {
-		for _, option := range slices.Sorted(maps.Keys(options[arm])) {
-			reasons = append(reasons, unusable.Saying("%s is built with %s, which distorts what is measured (%d trials)",
-				Role(arm == pairing.Head), option, options[arm][option]))
-		}
-	}
-	return reasons
+	return unvaried.SideOf(pairing.Base, arms[pairing.Base]), unvaried.SideOf(pairing.Head, arms[pairing.Head])
 }
 
-// mixed finds arms whose trials do not all come from one build.
-func (b armBuilds) mixed() (reasons []Reason) {
-	for _, arm := range []string{pairing.Base, pairing.Head} {
-		if n := len(b[arm].Only(idFact)); n > 1 {
-			reasons = append(reasons, Reason{Code: CodeUnusable}.Saying("%s has trials of %d different builds: %s", Role(arm == pairing.Head), n, b.list(arm, idFact)))
+// unfitReasons describes the obstacles that leave a gate nothing to judge.
+func unfitReasons(found unvaried.Obstacles, base, head unvaried.Side) (reasons []Reason) {
+	add := func(format string, args ...any) {
+		reasons = append(reasons, Reason{Code: CodeUnusable}.Saying(format, args...))
+	}
+	if found.Has(unvaried.OtherHost) {
+		add("the trials ran on different hosts, which cannot be compared: %s", formatCounts(unvaried.Host.Count(base, head)))
+	}
+	if found.Has(unvaried.Instrumented) {
+		add("instruments disturbed the trials: %s", formatCounts(unvaried.Instruments.Count(base, head)))
+	}
+	for _, s := range []unvaried.Side{base, head} {
+		role := Role(s.Name == pairing.Head)
+		if flags := unvaried.BuildFlags.Count(s); len(flags) > 0 {
+			add("the build of %s distorts what is measured: %s", role, formatCounts(flags))
+		}
+		if programs := unvaried.Program.Values(s); len(programs) > 1 {
+			add("%s has trials of %d different builds: %s", role, len(programs), strings.Join(programs, ", "))
 		}
 	}
-	return reasons
-}
-
-func (b armBuilds) differentToolchains() []Reason {
-	if !b.differIn(goFact) {
-		return nil
+	if found.Has(unvaried.OtherToolchain) {
+		add("%s is built by %s and %s by %s: build both with one toolchain",
+			BaseSide, strings.Join(unvaried.Go.Values(base), ", "), HeadSide, strings.Join(unvaried.Go.Values(head), ", "))
 	}
-	return []Reason{Reason{Code: CodeUnusable}.Saying("%s is built by %s and %s by %s: build both with one toolchain",
-		BaseSide, b.list(pairing.Base, goFact), HeadSide, b.list(pairing.Head, goFact))}
+	return reasons
 }
 
 // differentMetrics finds trials whose meaningful metrics are not those of their case. That happens when
@@ -242,49 +233,6 @@ func (s *Spec) differentMetrics(trials []armTrial) (reasons []Reason) {
 		seen[id] = true
 	}
 	return reasons
-}
-
-// armBuilds describes the builds of each arm. A fact has a term for each value that it has in the arm's trials.
-type armBuilds map[string]casekey.Key
-
-const (
-	idFact    = "id" // the digest of the binary, or else of the source tree
-	goFact    = "go"
-	pgoFact   = "pgo"
-	benchFact = "bench" // the version of the benchmark harness
-)
-
-func buildsOf(trials []armTrial) armBuilds {
-	builds := armBuilds{}
-	for _, t := range trials {
-		facts := casekey.Key{}.With(goFact, t.Build.Go).With(pgoFact, strconv.FormatBool(t.Build.PGO))
-		if t.Build.BenchDigest != nil {
-			facts = facts.With(benchFact, *t.Build.BenchDigest)
-		}
-		if t.Build.BinarySHA256 != nil {
-			facts = facts.With(idFact, "binary "+*t.Build.BinarySHA256)
-		} else if t.Build.TreeDigest != nil {
-			facts = facts.With(idFact, "tree "+*t.Build.TreeDigest)
-		}
-		_, own := casekey.Split(builds[t.arm], facts)
-		builds[t.arm] = append(builds[t.arm], own[1]...)
-	}
-	return builds
-}
-
-// differIn reports whether the arms have different values of a fact. An arm without any value is not compared.
-func (b armBuilds) differIn(fact string) bool {
-	base, head := b[pairing.Base].Only(fact), b[pairing.Head].Only(fact)
-	return len(base) > 0 && len(head) > 0 && len(casekey.Differing(base, head)) > 0
-}
-
-func (b armBuilds) list(arm, fact string) string {
-	var values []string
-	for _, t := range b[arm].Only(fact) {
-		values = append(values, t.Level)
-	}
-	slices.Sort(values)
-	return strings.Join(values, ", ")
 }
 
 // formatCounts formats trial counts as "a (3 trials), b (5 trials)", sorted by key.

@@ -207,9 +207,6 @@ func trialNotes(trials []armTrial) (notes []Reason) {
 			notes = append(notes, Reason{}.Saying("%d of %d trials %s", affected, len(trials), warning.text))
 		}
 	}
-	if buildsOf(trials).differIn(pgoFact) {
-		notes = append(notes, Reason{}.Saying("only one arm was compiled with PGO, which can explain a difference"))
-	}
 	return notes
 }
 

@@ -18,3 +18,17 @@ type Build struct {
 	PGO        bool    `json:"pgo"`       // optimised with a CPU profile; false in older records, which lack the field
 	Coverage   bool    `json:"coverage"`  // built with coverage counters
 }
+
+// DistortingFlags returns the compiler options of b that distort measurements: "race", "coverage" and "unoptimized".
+func (b *Build) DistortingFlags() (options []string) {
+	if b.Race {
+		options = append(options, "race")
+	}
+	if b.Coverage {
+		options = append(options, "coverage")
+	}
+	if !b.Optimized {
+		options = append(options, "unoptimized")
+	}
+	return options
+}

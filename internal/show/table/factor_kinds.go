@@ -115,7 +115,7 @@ const (
 // circumstances describes how a case was measured. Among other systems, the guarantee says best whether messages may be
 // lost. To distinguish cases of Felix, "lossless" and the other factors are enough.
 func circumstances(c *bycase.MeasuredCase, otherSystems bool) casekey.Key {
-	kind, commit, host, built := c.Kind, abbreviate(c.Build.Commit, sourceIDLen), c.Host, bycase.DistortingFlags(&c.Build)
+	kind, commit, host, built := c.Kind, abbreviate(c.Build.Commit, sourceIDLen), c.Host, c.Build.DistortingFlags()
 	if c.Case.Probe != workload.ProbeNone {
 		kind = "" // the "probe" factor already shows it
 	}

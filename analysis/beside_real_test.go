@@ -9,7 +9,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"felix/analysis/internal/beside"
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/history"
 	"felix/internal/judge/bycase"
@@ -46,7 +45,7 @@ func readRealSessions(t *testing.T, system string) (unchanged, planted []compare
 	for n := 1; n <= len(trials); n++ {
 		x := &gate.Experiment{Arms: []gate.Arm{{Name: "base", Build: nightsBuild(0)}, {Name: "head", Build: nightsBuild(n)}}}
 		s := compare.Side{Label: neighbours[n], Session: &store.Session{Kind: store.SessionKindAB}, Cells: bycase.Group(trials[n])}
-		if s.Beside = beside.Cases(s.Session, x, s.Cells); hasPlant[n] {
+		if s.Beside = compare.CasesBeside(s.Session, x, s.Cells); hasPlant[n] {
 			planted = append(planted, s)
 		} else {
 			unchanged = append(unchanged, s)

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"felix/analysis/internal/beside"
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/export"
 	"felix/analysis/internal/flat"
@@ -139,7 +138,7 @@ func (paths *exportPaths) readSet(src input.Source, say load.Say) (*export.Set, 
 		if x != nil {
 			cells := compare.MergeCrashedTrials(ofSession[s].Cases())
 			input.SortCells(cells, []*store.Session{s})
-			set.Beside = append(set.Beside, beside.Cases(s, x, cells)...)
+			set.Beside = append(set.Beside, compare.CasesBeside(s, x, cells)...)
 		}
 	}
 	return set, nil

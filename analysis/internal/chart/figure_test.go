@@ -18,6 +18,7 @@ import (
 
 	"felix/analysis/internal/chart"
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/contrast"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
@@ -155,11 +156,11 @@ func figures() map[string]chart.Figure {
 			About:      chart.About{Title: "Comparison", Caption: "unpaired: sessions share no drift control", Source: dirty, Shape: flood},
 			BaseSource: source, Base: "base", Head: "head", HasTimes: true,
 			Rows: []chart.ForestRow{
-				{Cell: "payload=256", Metric: "delivered bytes/s", HigherIsBetter: true, Ratio: 0.002, Low: 0.001, High: 0.01, N: 5},
-				{Cell: "payload=1024", Metric: "delivered bytes/s", HigherIsBetter: true, Ratio: 1.4, Low: 0.7, High: 120, N: 5},
-				{Cell: "payload=4096", Metric: "p99", Ratio: nan, Low: nan, High: nan, N: 0, Note: "missing in head"},
-				{Cell: "payload=16384", Metric: "p99", Ratio: 0, Low: nan, High: nan, N: 5, Note: "head is 0"},
-				{Cell: "payload=65536", Metric: "p99", Ratio: 1, Low: nan, High: nan, N: 1},
+				{Cell: "payload=256", Metric: "delivered bytes/s", Change: contrast.Change{HigherIsBetter: true, Ratio: 0.002, Low: 0.001, High: 0.01}, N: 5},
+				{Cell: "payload=1024", Metric: "delivered bytes/s", Change: contrast.Change{HigherIsBetter: true, Ratio: 1.4, Low: 0.7, High: 120}, N: 5},
+				{Cell: "payload=4096", Metric: "p99", Change: contrast.Change{Ratio: nan, Low: nan, High: nan}, N: 0, Note: "missing in head"},
+				{Cell: "payload=16384", Metric: "p99", Change: contrast.Change{Ratio: 0, Low: nan, High: nan}, N: 5, Note: "head is 0"},
+				{Cell: "payload=65536", Metric: "p99", Change: contrast.Change{Ratio: 1, Low: nan, High: nan}, N: 1},
 			},
 		},
 	}
@@ -442,14 +443,14 @@ func forest() *chart.Forest {
 	for i := range 4 {
 		cell := fmt.Sprintf("payload=%d batch=1 fanout=%d", 256<<(2*i), i+1)
 		f.Rows = append(f.Rows,
-			chart.ForestRow{Cell: cell, Metric: "p50 EndToEnd", Ratio: 1.01 + 0.05*float64(i), Low: 0.98 + 0.05*float64(i), High: 1.05 + 0.05*float64(i), N: 20},
-			chart.ForestRow{Cell: cell, Metric: "delivered bytes/s", HigherIsBetter: true, Ratio: 1.04 - 0.06*float64(i), Low: 0.99 - 0.06*float64(i), High: 1.08 - 0.06*float64(i), N: 20},
+			chart.ForestRow{Cell: cell, Metric: "p50 EndToEnd", Change: contrast.Change{Ratio: 1.01 + 0.05*float64(i), Low: 0.98 + 0.05*float64(i), High: 1.05 + 0.05*float64(i)}, N: 20},
+			chart.ForestRow{Cell: cell, Metric: "delivered bytes/s", Change: contrast.Change{HigherIsBetter: true, Ratio: 1.04 - 0.06*float64(i), Low: 0.99 - 0.06*float64(i), High: 1.08 - 0.06*float64(i)}, N: 20},
 		)
 	}
 	slices.SortStableFunc(f.Rows, func(a, b chart.ForestRow) int { return strings.Compare(b.Metric, a.Metric) })
 	f.Rows[7].Note = "new slow mode"
-	f.Rows[3].Worse, f.Rows[3].Note = true, "worse"
-	f.Rows[7].Worse = true
+	f.Rows[3].Significant, f.Rows[3].Note = true, "worse"
+	f.Rows[7].Significant = true
 	return f
 }
 

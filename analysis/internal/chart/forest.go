@@ -37,18 +37,14 @@ type Forest struct {
 
 // ForestRow is the comparison of one metric in one cell (benchmark case).
 type ForestRow struct {
-	Cell, Metric   string
-	HigherIsBetter bool
-	Shared         string // what the cells under this heading have in common
-	Medians        string // such as "200 -> 224 us"
+	Cell, Metric string
+	Shared       string // what the cells under this heading have in common
+	Medians      string // such as "200 -> 224 us"
 
-	Ratio        float64 // head / base; NaN if unknown
-	Low, High    float64 // confidence interval of Ratio; NaN if there is none
-	N            int     // number of base/head trial pairs; if unpaired, the smaller trial count
-	TooFewTrials bool    // N is too small for a 95 % interval
-
-	Worse, Better bool   // statistically significant change of head; both false if inconclusive
-	Note          string // such as "new slow mode" or "missing in head"
+	contrast.Change
+	N            int    // number of base/head trial pairs; if unpaired, the smaller trial count
+	TooFewTrials bool   // N is too small for a 95 % interval
+	Note         string // such as "new slow mode" or "missing in head"
 
 	heading bool // see withHeadings
 }
@@ -60,7 +56,7 @@ const mostForestRows = 2 * MostRows
 func (f *Forest) withHeadings() (rows []ForestRow) {
 	for i, r := range f.Rows {
 		if i == 0 || r.Metric != f.Rows[i-1].Metric {
-			rows = append(rows, ForestRow{heading: true, Metric: r.Metric, Shared: r.Shared, HigherIsBetter: r.HigherIsBetter})
+			rows = append(rows, ForestRow{heading: true, Metric: r.Metric, Shared: r.Shared, Change: contrast.Change{HigherIsBetter: r.HigherIsBetter}})
 		}
 		rows = append(rows, r)
 	}
@@ -74,13 +70,13 @@ func (r ForestRow) hasInterval() bool { return !math.IsNaN(r.Low) && !math.IsNaN
 // onAxis returns the row with the values at which it is drawn.
 func (r ForestRow) onAxis() ForestRow {
 	if r.HigherIsBetter {
-		r.Ratio, r.Low, r.High = 1/r.Ratio, 1/r.High, 1/r.Low
+		r.Ratio, r.Low, r.High, r.HigherIsBetter = 1/r.Ratio, 1/r.High, 1/r.Low, false
 	}
 	return r
 }
 
-// values returns the row's values on the x axis: the ratio and both ends of its interval.
-func (r ForestRow) values() []float64 {
+// marks returns the row's values on the x axis: the ratio and both ends of its interval.
+func (r ForestRow) marks() []float64 {
 	r = r.onAxis()
 	return []float64{r.Ratio, r.Low, r.High}
 }
@@ -127,8 +123,8 @@ func (f *Forest) rowsWithRatio() []ForestRow {
 
 // legend explains the verdicts and the kinds of interval that occur in the rows.
 func (f *Forest) legend() []legendItem {
-	isWorse := func(r ForestRow) bool { return r.Worse }
-	isBetter := func(r ForestRow) bool { return r.Better }
+	isWorse := func(r ForestRow) bool { return r.Finding() == contrast.Worse }
+	isBetter := func(r ForestRow) bool { return r.Finding() == contrast.Better }
 	isSolid := func(r ForestRow) bool { return r.hasInterval() && !r.TooFewTrials }
 	isDashed := func(r ForestRow) bool { return r.hasInterval() && r.TooFewTrials }
 
@@ -187,11 +183,11 @@ func (f *Forest) scale() scale {
 	)
 	low, high := alwaysShown, 1/alwaysShown
 	for _, r := range f.rowsWithRatio() {
-		for _, v := range r.values() {
+		for _, v := range r.marks() {
 			if !(v > 0) || math.IsInf(v, 0) {
 				continue
 			}
-			if !r.Worse && !r.Better {
+			if !r.Finding().Differs() {
 				v = min(max(v, 1/maxRatio), maxRatio)
 			}
 			low, high = min(low, v), max(high, v)
@@ -205,7 +201,7 @@ func (f *Forest) scale() scale {
 func (f *Forest) clips() bool {
 	x := f.scale()
 	for _, r := range f.rowsWithRatio() {
-		for _, v := range r.values() {
+		for _, v := range r.marks() {
 			if offAxis(x.at(v)) {
 				return true
 			}
@@ -333,7 +329,7 @@ func (r ForestRow) ratioLabel() string {
 		return "n/a"
 	case !r.hasInterval():
 		return phrase.Ratio(r.Ratio)
-	case contrast.Within(r.Ratio, r.Low, r.High).TellsNothing():
+	case r.TellsNothing():
 		return phrase.Ratio(r.Ratio) + " [" + contrast.CannotTell + "]"
 	}
 	label := fmt.Sprintf("%s [%s, %s]", phrase.Ratio(r.Ratio), phrase.Ratio(r.Low), phrase.Ratio(r.High))
@@ -378,11 +374,12 @@ func (s forestStyle) legend(text string) legendItem {
 }
 
 func (r ForestRow) style() forestStyle {
-	switch {
-	case r.Worse:
+	switch r.Finding() {
+	case contrast.Worse:
 		return worseStyle
-	case r.Better:
+	case contrast.Better:
 		return betterStyle
+	default:
+		return inconclusiveStyle
 	}
-	return inconclusiveStyle
 }

@@ -15,6 +15,7 @@ import (
 
 	"felix/analysis/internal/chart"
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/contrast"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
@@ -228,7 +229,7 @@ func TestEmpty(t *testing.T) {
 		"no rates":            {&chart.Load{}, "fewer than two rates were measured"},
 		"nothing sent":        {ledger(make([]int64, 8), nil), "not one message was sent"},
 		"nothing counted":     {&chart.Flow{}, "the run did not count messages on their way"},
-		"no ratios":           {&chart.Forest{Rows: []chart.ForestRow{{Ratio: nan}}}, "1 row, none with a ratio"},
+		"no ratios":           {&chart.Forest{Rows: []chart.ForestRow{{Change: contrast.By(nan)}}}, "1 row, none with a ratio"},
 		"nothing compared":    {&chart.Forest{}, "nothing was compared"},
 	} {
 		t.Run(name, func(t *testing.T) {

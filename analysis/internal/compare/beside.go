@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"felix/analysis/internal/beside"
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/estimate"
 	"felix/internal/record/runrecord"
@@ -34,14 +33,14 @@ func (s Side) isHead() bool { return len(s.Beside) > 0 && len(s.OnlyHead().Cells
 
 // route leads from the head of one session, through its base, to the head of another.
 type route struct {
-	from, to *beside.Case
-	joints   []beside.Link // from one base to the other
+	from, to *Beside
+	joints   []Link // from one base to the other
 }
 
 // links returns those whose ratios multiply to that of the two heads. A session that joins the bases itself cancels out.
-func (r route) links() (links []beside.Link) {
-	for _, l := range slices.Concat([]beside.Link{{Case: r.from, Back: true}}, r.joints, []beside.Link{{Case: r.to}}) {
-		if last := len(links) - 1; last >= 0 && links[last].Case == l.Case && links[last].Back != l.Back {
+func (r route) links() (links []Link) {
+	for _, l := range slices.Concat([]Link{{Beside: r.from, Back: true}}, r.joints, []Link{{Beside: r.to}}) {
+		if last := len(links) - 1; last >= 0 && links[last].Beside == l.Beside && links[last].Back != l.Back {
 			links = links[:last]
 		} else {
 			links = append(links, l)
@@ -51,9 +50,9 @@ func (r route) links() (links []beside.Link) {
 }
 
 // findRoute asks for other sessions only if the two do not suffice.
-func findRoute(from, to *beside.Case, others func() []beside.Case) (r route, ok bool) {
-	r, cases := route{from: from, to: to}, []*beside.Case{from, to}
-	if r.joints, ok = beside.Join(from.Base.Server, to.Base.Server, cases); ok || others == nil {
+func findRoute(from, to *Beside, others func() []Beside) (r route, ok bool) {
+	r, cases := route{from: from, to: to}, []*Beside{from, to}
+	if r.joints, ok = JoinBases(from.Base.Server, to.Base.Server, cases); ok || others == nil {
 		return r, ok
 	}
 	for _, c := range others() {
@@ -61,7 +60,7 @@ func findRoute(from, to *beside.Case, others func() []beside.Case) (r route, ok 
 			cases = append(cases, &c)
 		}
 	}
-	r.joints, ok = beside.Join(from.Base.Server, to.Base.Server, cases)
+	r.joints, ok = JoinBases(from.Base.Server, to.Base.Server, cases)
 	return r, ok
 }
 
@@ -72,14 +71,14 @@ func throughBase(base, head Side) (c *Comparison, breaks []string) {
 	var routes []route
 	for i := range base.Beside {
 		from := &base.Beside[i]
-		k := slices.IndexFunc(head.Beside, func(to beside.Case) bool { return to.ID == from.ID })
+		k := slices.IndexFunc(head.Beside, func(to Beside) bool { return to.ID == from.ID })
 		if k < 0 {
 			m.addMissing(from.Head.MeasuredCase, "not in "+head.Label)
 		} else if r, ok := findRoute(from, &head.Beside[k], base.Links); ok {
 			routes = append(routes, r)
 			m.addMatch(from.Head.MeasuredCase, r.to.Head.MeasuredCase)
 		} else {
-			why := beside.Break(from.Base.Server, r.to.Base.Server)
+			why := WhyApart(from.Base.Server, r.to.Base.Server)
 			breaks = append(breaks, why+", so the heads are compared without their bases")
 			m.addMissing(from.Head.MeasuredCase, why)
 		}
@@ -88,7 +87,7 @@ func throughBase(base, head Side) (c *Comparison, breaks []string) {
 		return nil, phrase.Distinct(breaks)
 	}
 	for _, to := range head.Beside {
-		if !slices.ContainsFunc(base.Beside, func(from beside.Case) bool { return from.ID == to.ID }) {
+		if !slices.ContainsFunc(base.Beside, func(from Beside) bool { return from.ID == to.ID }) {
 			m.addMissing(to.Head.MeasuredCase, "not in "+base.Label)
 		}
 	}
@@ -109,7 +108,7 @@ func (r route) differences() (sentences []string) {
 		sentences = append(sentences, fmt.Sprintf("the bases differ: session %s joins %s and %s",
 			store.ShortID(l.Session.SessionID), l.Base.Server, l.Head.Server))
 	}
-	if links := r.links(); slices.ContainsFunc(links, func(l beside.Link) bool { return l.Machine() != links[0].Machine() }) {
+	if links := r.links(); slices.ContainsFunc(links, func(l Link) bool { return l.Machine() != links[0].Machine() }) {
 		sentences = append(sentences, fmt.Sprintf("the machines differ: the intervals allow for a change since the base that is %d times "+
 			"as large on one of them", sizeByMachine))
 	}
@@ -138,7 +137,7 @@ func (m *Matched) compareAlong(way route) []Row {
 		r.countSlow(false)
 		r.estimateAlong(way)
 		why := whyNotJudged
-		if slices.ContainsFunc(links, func(l beside.Link) bool { return l.Base.Figure(r.Metric).Obscured || l.Head.Figure(r.Metric).Obscured }) {
+		if slices.ContainsFunc(links, func(l Link) bool { return l.Base.Figure(r.Metric).Obscured || l.Head.Figure(r.Metric).Obscured }) {
 			why = cmp.Or(why, r.Label+": "+bycase.MarkObscured.Words())
 		}
 		r.setFinding(why)
@@ -170,7 +169,7 @@ func (r *Row) estimateAlong(way route) {
 }
 
 // takeRatios replaces the figures of a side by its ratios to the base from which the joints lead to its own.
-func (s *SideResult) takeRatios(c *beside.Case, joints []beside.Link) {
+func (s *SideResult) takeRatios(c *Beside, joints []Link) {
 	pairs := bycase.PairsOf(c.Base.MeasuredCase, c.Head.MeasuredCase, s.Figure.Metric)
 	s.Figure, s.values = c.Figure(s.Figure.Metric, joints...), pairs.Changes()
 	for i, change := range s.values {
@@ -182,7 +181,7 @@ func (s *SideResult) takeRatios(c *beside.Case, joints []beside.Link) {
 // unit returns that of the figures of both sides.
 func (r *Row) unit() string {
 	if r.ofRatios {
-		return beside.Unit
+		return UnitOfRatios
 	}
 	return r.Metric.Unit()
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"felix/analysis/internal/beside"
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/estimate"
@@ -26,8 +25,8 @@ type Side struct {
 	Unread  []string       // the keys of the cases that Label names only in sessions which could not be joined with Session
 	Gate    *Gate          // set only to compare the arms of a session that has one
 
-	Beside []beside.Case        // of a session that has measured its head beside a base
-	Links  func() []beside.Case // those of all stored sessions, which may join two bases; may be nil
+	Beside []Beside        // of a session that has measured its head beside a base
+	Links  func() []Beside // those of all stored sessions, which may join two bases; may be nil
 
 	Records func() (map[string]*runrecord.Record, error) // the whole records of the session, by run id; may be nil
 }

@@ -102,11 +102,11 @@ func (r *Report) ExitCode() int {
 		return r.gravest().exitCode()
 	}
 	if !r.hasRatio() {
-		return evidence.ExitCode(evidence.Describing, evidence.Clear, evidence.NoAnswer)
+		return evidence.ExitCode(evidence.Describing, evidence.Clear, evidence.CannotJudge)
 	}
 	weight := evidence.Clear
 	for _, c := range r.Comparisons {
 		weight = max(weight, c.weight())
 	}
-	return evidence.ExitCode(evidence.Describing, weight, evidence.Good)
+	return evidence.ExitCode(evidence.Describing, weight, evidence.Pass)
 }

@@ -15,8 +15,20 @@ import (
 
 // judgement is the answer of one comparison to Report.FailOn.
 type judgement struct {
-	answer evidence.Answer
+	answer evidence.Outcome
 	why    string
+}
+
+// VerdictText words the outcome of --fail-on.
+func VerdictText(o evidence.Outcome) string {
+	switch o {
+	case evidence.Pass:
+		return "no regression found"
+	case evidence.Fail:
+		return "regression"
+	default:
+		return "inconclusive"
+	}
 }
 
 func (j judgement) exitCode() int {
@@ -24,7 +36,7 @@ func (j judgement) exitCode() int {
 }
 
 func (j judgement) headline() string {
-	return fmt.Sprintf("%s: %s (exit code %d)", strings.ToUpper(string(j.answer.Verdict())), j.why, j.exitCode())
+	return fmt.Sprintf("%s: %s (exit code %d)", strings.ToUpper(VerdictText(j.answer)), j.why, j.exitCode())
 }
 
 // judge answers Report.FailOn. Sides that are the same keep their answer, because the user may have changed what no record shows.
@@ -42,15 +54,15 @@ func (c *Comparison) judgeFigures(failOn float64) judgement {
 	weight := c.weight()
 	switch regression, doubt := c.regression(limit), c.whyInconclusive(limit); {
 	case weight == evidence.Guilty:
-		return judgement{evidence.Broken, "more faults or anomalies than before"}
+		return judgement{evidence.Fail, "more faults or anomalies than before"}
 	case c.count(NoRatio) == len(c.Rows):
-		return judgement{evidence.NoAnswer, "no case has valid trials on both sides"}
+		return judgement{evidence.CannotJudge, "no case has valid trials on both sides"}
 	case regression != "":
-		return judgement{evidence.Bad, regression + ", and the limit is " + percent}
+		return judgement{evidence.Fail, regression + ", and the limit is " + percent}
 	case weight == evidence.Suspect:
-		return judgement{evidence.Uncertain, "there may be more faults or anomalies than before"}
+		return judgement{evidence.Inconclusive, "there may be more faults or anomalies than before"}
 	case doubt != "":
-		return judgement{evidence.Uncertain, doubt}
+		return judgement{evidence.Inconclusive, doubt}
 	}
 	why := "nothing is shown to be " + percent + " worse"
 	if n := c.countRows(func(r *Row) bool { return r.Main && worseBy(r.Change()) >= limit }); n > 0 {
@@ -59,7 +71,7 @@ func (c *Comparison) judgeFigures(failOn float64) judgement {
 			why += " and the machine's slower wake-ups"
 		}
 	}
-	return judgement{evidence.Good, why}
+	return judgement{evidence.Pass, why}
 }
 
 // worseBy returns the logarithm of the factor by which head is worse. It is negative if head is better.
@@ -145,8 +157,8 @@ func (c *Comparison) whyInconclusive(limit float64) string {
 
 // gravest returns the judgement that sets the exit code. A regression comes first, and then a head without an answer.
 func (r *Report) gravest() judgement {
-	order := []evidence.Answer{evidence.Good, evidence.Uncertain, evidence.NoAnswer, evidence.Bad, evidence.Broken}
-	gravest := judgement{answer: evidence.Good}
+	order := []evidence.Outcome{evidence.Pass, evidence.Inconclusive, evidence.CannotJudge, evidence.Fail}
+	gravest := judgement{answer: evidence.Pass}
 	for _, c := range r.Comparisons {
 		if j := c.judge(r.FailOn); slices.Index(order, j.answer) > slices.Index(order, gravest.answer) {
 			gravest = j

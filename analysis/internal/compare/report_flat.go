@@ -39,7 +39,7 @@ func (r *Report) WriteJSON(w io.Writer) error {
 		doc.Comparisons[i] = jsonComparisonOf(c)
 	}
 	if r.FailOn > 0 {
-		doc.FailOn, doc.Verdict = r.FailOn, r.gravest().answer.Verdict()
+		doc.FailOn, doc.Verdict = r.FailOn, VerdictText(r.gravest().answer)
 	}
 	return flat.WriteJSON(w, doc)
 }
@@ -49,7 +49,7 @@ type jsonReport struct {
 	Comparisons []jsonComparison `json:"comparisons"`
 	Best        []Best           `json:"best"`
 	FailOn      float64          `json:"fail_on,omitempty"`
-	Verdict     evidence.Verdict `json:"verdict,omitempty"`
+	Verdict     string           `json:"verdict,omitempty"`
 }
 
 type jsonComparison struct {

@@ -15,7 +15,7 @@ import (
 	"slices"
 	"strings"
 
-	"felix/analysis/internal/beside"
+	"felix/analysis/internal/compare"
 	"felix/internal/judge/bycase"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -29,7 +29,7 @@ type Set struct {
 	Runs  map[string]Run    // keyed by Trial.RunID
 
 	// Beside gives trackers the ratios to a base. With OnlyRatios they get no medians, which would follow the machine.
-	Beside     []beside.Case
+	Beside     []compare.Beside
 	OnlyRatios bool
 }
 

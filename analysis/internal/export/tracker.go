@@ -6,7 +6,7 @@ import (
 	"math"
 	"strings"
 
-	"felix/analysis/internal/beside"
+	"felix/analysis/internal/compare"
 	"felix/internal/judge/bycase"
 	"felix/internal/plan/workload"
 	"felix/internal/record/store"
@@ -48,7 +48,7 @@ func (s *Set) eachFigure(visit func(c *bycase.MeasuredCase, name string, col col
 	for i, name := range s.ratioNames() {
 		c := &s.Beside[i]
 		for _, col := range s.columnsOf(c.Head.MeasuredCase) {
-			col.isRatio, col.Unit, col.Divisor = true, beside.Unit, 1
+			col.isRatio, col.Unit, col.Divisor = true, compare.UnitOfRatios, 1
 			visitSound(c.Head.MeasuredCase, name, col, c.Figure(col.metric))
 		}
 	}

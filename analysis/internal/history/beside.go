@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"felix/analysis/internal/beside"
 	"felix/analysis/internal/compare"
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/stat"
@@ -22,19 +21,19 @@ type lineage struct {
 
 // joinedBase is a base with the links that lead to it from the first of its lineage.
 type joinedBase struct {
-	beside.Server
+	compare.Server
 	lineage *lineage
-	links   []beside.Link
+	links   []compare.Link
 }
 
-// lineages sorts the bases of all cases, by beside.Case.ID.
+// lineages sorts the bases of all cases, by compare.Beside.ID.
 type lineages struct {
-	cases map[string][]*beside.Case
+	cases map[string][]*compare.Beside
 	found map[string][]*lineage
 }
 
 func newLineages(sessions []compare.Side) lineages {
-	all := lineages{cases: map[string][]*beside.Case{}, found: map[string][]*lineage{}}
+	all := lineages{cases: map[string][]*compare.Beside{}, found: map[string][]*lineage{}}
 	for _, s := range sessions {
 		for i, c := range s.Beside {
 			all.cases[c.ID] = append(all.cases[c.ID], &s.Beside[i])
@@ -44,17 +43,17 @@ func newLineages(sessions []compare.Side) lineages {
 }
 
 // baseOf returns the base of c. It begins a lineage if no session joins that base to an earlier one.
-func (all lineages) baseOf(c *beside.Case) *joinedBase {
+func (all lineages) baseOf(c *compare.Beside) *joinedBase {
 	base := &joinedBase{Server: c.Base.Server, lineage: &lineage{}}
 	for _, l := range all.found[c.ID] {
 		if i := slices.IndexFunc(l.bases, func(b *joinedBase) bool { return b.Same(base.Server) }); i >= 0 {
 			return l.bases[i]
 		}
-		if links, ok := beside.Join(l.bases[0].Server, base.Server, all.cases[c.ID]); ok {
+		if links, ok := compare.JoinBases(l.bases[0].Server, base.Server, all.cases[c.ID]); ok {
 			base.lineage, base.links, l.bases = l, links, append(l.bases, base)
 			return base
 		}
-		base.lineage.broke = beside.Break(l.bases[len(l.bases)-1].Server, base.Server)
+		base.lineage.broke = compare.WhyApart(l.bases[len(l.bases)-1].Server, base.Server)
 	}
 	base.lineage.bases = []*joinedBase{base}
 	all.found[c.ID] = append(all.found[c.ID], base.lineage)
@@ -72,7 +71,7 @@ func (s *Series) Base() string {
 // Unit returns the unit of the values.
 func (s *Series) Unit() string {
 	if s.lineage != nil {
-		return beside.Unit
+		return compare.UnitOfRatios
 	}
 	return s.Metric.Unit()
 }
@@ -91,7 +90,7 @@ func (s *Series) takeRatios() {
 func (s *Series) groups() []int {
 	type group struct {
 		machine string
-		since   *beside.Case // the last link that does not hold
+		since   *compare.Beside // the last link that does not hold
 	}
 	sessions := map[string]int{}
 	for i := range s.Points {
@@ -106,7 +105,7 @@ func (s *Series) groups() []int {
 		}
 		for _, l := range p.base.links {
 			if f := l.Figure(s.Metric); l.Machine() != g.machine || f.N < stat.FewestPairs || f.Obscured {
-				g.since = l.Case
+				g.since = l.Beside
 			}
 		}
 		if !slices.Contains(known, g) {
@@ -167,7 +166,7 @@ func (s *Series) beyondLinks(moves []stat.Change, level float64) (kept []stat.Ch
 // otherMachineText describes a change that shows only between machines.
 func (s *Series) otherMachineText(c *Change) string {
 	return fmt.Sprintf("%s %s from %s to %s, but that may come from a change of machine; matrix ab of the two can tell",
-		s.Label(), contrast.By(c.Ratio).Words(), s.Points[c.From].Name(), s.Points[c.At].Name())
+		s.Label(), c.Words(), s.Points[c.From].Name(), s.Points[c.At].Name())
 }
 
 // hidesBehindMachine reports whether a recent commit may be worse by the limit, and came at about the same time as a new machine.
@@ -178,7 +177,7 @@ func (s *Series) hidesBehindMachine(limit float64) bool {
 		before := slices.DeleteFunc(groups[:c.At], func(g int) bool { return g != own })
 		isNew := len(before) < stat.MinLevel && len(s.Points)-c.At < stat.MinSeries
 		sameCommit := s.Points[c.From].pairs.Head.Server.Same(s.Points[c.At].pairs.Head.Server)
-		return c.Worse && contrast.By(c.Ratio).Size() >= limit && isNew && !sameCommit
+		return c.Finding() == contrast.Worse && c.Size() >= limit && isNew && !sameCommit
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/judge/contrast"
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/stat"
 )
@@ -14,9 +15,11 @@ const leastChange = 0.05
 
 // Change is a significant step or slope in the medians of a series. Its levels are in the unit of the metric.
 type Change struct {
-	stat.Change
-	Ratio float64 // After / Before
-	Worse bool
+	contrast.Change // from the level before to the level after. The search gives it a p-value, and no interval
+
+	From, At int // the last point of the old level, and the first of the new one
+	Slope    bool
+	P        float64
 }
 
 // findChanges searches every series. They share the level, so that a large grid raises no more false alarms than a small one.
@@ -154,17 +157,18 @@ func (s *Series) join(moves []stat.Change) Change {
 	for _, m := range moves[1:] {
 		c.At, c.After, c.Slope, c.P = m.At, m.After, true, max(c.P, m.P)
 	}
-	worse := s.worseBy(c.Before, c.After) > 0
-	c.Before, c.After = math.Exp(c.Before), math.Exp(c.After)
-	return Change{Change: c, Ratio: c.After / c.Before, Worse: worse}
+	change := contrast.By(math.Exp(c.After - c.Before))
+	change.Base, change.Head, change.Unit = math.Exp(c.Before), math.Exp(c.After), s.Unit()
+	change.HigherIsBetter, change.Significant = s.Metric.HigherIsBetter(), true
+	return Change{Change: change, From: c.From, At: c.At, Slope: c.Slope, P: c.P}
 }
 
 // Verdict answers Options.FailOn for the series that have not ended.
-func (r *Report) Verdict() evidence.Verdict {
+func (r *Report) Verdict() evidence.Outcome {
 	if r.FailOn == 0 {
-		return evidence.NotJudged
+		return evidence.CannotJudge
 	}
-	return evidence.Decide(r.found.Weight(), r.figures()).Verdict()
+	return evidence.Decide(r.found.Weight(), r.figures())
 }
 
 // ExitCode returns the exit code for the Verdict.
@@ -176,14 +180,14 @@ func (r *Report) ExitCode() int {
 }
 
 // figures returns what the medians say.
-func (r *Report) figures() evidence.Answer {
+func (r *Report) figures() evidence.Outcome {
 	switch {
 	case r.count(func(s *Series) bool { return s.Regression != nil }) > 0:
-		return evidence.Bad
+		return evidence.Fail
 	case r.count((*Series).blind) > 0 || r.count(func(s *Series) bool { return !s.Ended }) == 0:
-		return evidence.Uncertain
+		return evidence.Inconclusive
 	}
-	return evidence.Good
+	return evidence.Pass
 }
 
 // blind reports whether a series goes on, but cannot tell how things stand.

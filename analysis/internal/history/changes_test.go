@@ -48,10 +48,10 @@ func judged(series ...[]float64) *Report {
 // alarms reports whether there is any change, for better or worse.
 func alarms(series ...[]float64) bool {
 	r := judged(series...)
-	return r.Verdict() == evidence.Regression || r.count(func(s *Series) bool { return len(s.Changes) > 0 }) > 0
+	return r.Verdict() == evidence.Fail || r.count(func(s *Series) bool { return len(s.Changes) > 0 }) > 0
 }
 
-func fails(series ...[]float64) bool { return judged(series...).Verdict() == evidence.Regression }
+func fails(series ...[]float64) bool { return judged(series...).Verdict() == evidence.Fail }
 
 // failsAfter reports whether one of the five sessions from the place on fails, in a history that ends with it.
 func failsAfter(at int, series ...[]float64) bool {
@@ -172,24 +172,24 @@ func TestVerdicts(t *testing.T) {
 	for _, tt := range []struct {
 		why      string
 		logs     []float64
-		want     evidence.Verdict
+		want     evidence.Outcome
 		changes  int
 		from, at int // of the regression
 	}{
 		{"too few sessions", times(flat(9), 2, 5), evidence.Inconclusive, 0, 0, 0},
 		{"no result in the last session", append(flat(12), math.NaN()), evidence.Inconclusive, 0, 0, 0},
 		{"the last two are five times worse", times(flat(30), 5, 28), evidence.Inconclusive, 0, 0, 0},
-		{"the last two are five times better", times(flat(30), 0.2, 28), evidence.NoRegression, 0, 0, 0},
-		{"below the least size", times(flat(30), 1.03, 15), evidence.NoRegression, 0, 0, 0},
-		{"below the limit", times(flat(30), 1.08, 15), evidence.NoRegression, 1, 0, 0},
-		{"better", times(flat(30), 0.5, 15), evidence.NoRegression, 1, 0, 0},
-		{"worse", times(flat(30), 1.12, 15), evidence.Regression, 1, 14, 15},
-		{"worse, and then no result", append(times(flat(30), 1.12, 15), math.NaN()), evidence.Regression, 1, 14, 15},
-		{"small steps add up", times(flat(40), 1.03, 15, 30), evidence.NoRegression, 1, 0, 0},
-		{"steps below the limit add up", times(flat(40), 1.07, 15, 30), evidence.Regression, 2, 14, 30},
-		{"mended in part", times(times(flat(30), 1.4, 10), 0.85, 20), evidence.Regression, 2, 9, 10},
-		{"mended, and broken again", times(times(flat(40), 1.3, 10, 30), 1/1.27, 20), evidence.Regression, 3, 29, 30},
-		{"a gain is lost", times(times(flat(30), 0.7, 10), 1/0.7, 20), evidence.Regression, 2, 19, 20},
+		{"the last two are five times better", times(flat(30), 0.2, 28), evidence.Pass, 0, 0, 0},
+		{"below the least size", times(flat(30), 1.03, 15), evidence.Pass, 0, 0, 0},
+		{"below the limit", times(flat(30), 1.08, 15), evidence.Pass, 1, 0, 0},
+		{"better", times(flat(30), 0.5, 15), evidence.Pass, 1, 0, 0},
+		{"worse", times(flat(30), 1.12, 15), evidence.Fail, 1, 14, 15},
+		{"worse, and then no result", append(times(flat(30), 1.12, 15), math.NaN()), evidence.Fail, 1, 14, 15},
+		{"small steps add up", times(flat(40), 1.03, 15, 30), evidence.Pass, 1, 0, 0},
+		{"steps below the limit add up", times(flat(40), 1.07, 15, 30), evidence.Fail, 2, 14, 30},
+		{"mended in part", times(times(flat(30), 1.4, 10), 0.85, 20), evidence.Fail, 2, 9, 10},
+		{"mended, and broken again", times(times(flat(40), 1.3, 10, 30), 1/1.27, 20), evidence.Fail, 3, 29, 30},
+		{"a gain is lost", times(times(flat(30), 0.7, 10), 1/0.7, 20), evidence.Fail, 2, 19, 20},
 	} {
 		r := judged(tt.logs)
 		s := r.Series[0]

@@ -20,18 +20,18 @@ func TestTrialsThatAreNotValidForbidAPass(t *testing.T) {
 		why     string
 		reasons map[int][]string // of the trials that are not valid, by session; the last one is 11
 		server  string
-		want    evidence.Verdict
+		want    evidence.Outcome
 		text    string
 	}{
-		{"all valid", nil, "", evidence.NoRegression, "NO REGRESSION"},
+		{"all valid", nil, "", evidence.Pass, "NO REGRESSION"},
 		{"one fault", map[int][]string{11: {lost}}, "", evidence.Inconclusive, "lost messages: 1 of 5 trials of the last session, 0 of 55 before"},
-		{"two faults", map[int][]string{11: {lost, crash}}, "", evidence.Regression, "REGRESSION after 12 sessions: faults"},
+		{"two faults", map[int][]string{11: {lost, crash}}, "", evidence.Fail, "REGRESSION after 12 sessions: faults"},
 		{"two on one server", map[int][]string{11: {lost, lost}}, "one", evidence.Inconclusive, "1 of 1 trials"},
-		{"no valid trial", map[int][]string{11: {lost, lost, lost, lost, lost}}, "", evidence.Regression, "5 of 5 trials"},
-		{"the second night", map[int][]string{10: {lost, lost, lost}, 11: {lost, lost, lost}}, "", evidence.Regression, "3 of 55 before"},
+		{"no valid trial", map[int][]string{11: {lost, lost, lost, lost, lost}}, "", evidence.Fail, "5 of 5 trials"},
+		{"the second night", map[int][]string{10: {lost, lost, lost}, 11: {lost, lost, lost}}, "", evidence.Fail, "3 of 55 before"},
 		{"as often as ever", map[int][]string{2: {lost, lost}, 5: {lost, lost}, 7: {lost, lost}, 9: {lost, lost}, 11: {lost, lost}}, "", evidence.Inconclusive, "8 of 55"},
-		{"mended", map[int][]string{10: {lost, lost}}, "", evidence.NoRegression, "NO REGRESSION"},
-		{"one disturbance", map[int][]string{11: {late}}, "", evidence.NoRegression, "NO REGRESSION"},
+		{"mended", map[int][]string{10: {lost, lost}}, "", evidence.Pass, "NO REGRESSION"},
+		{"one disturbance", map[int][]string{11: {late}}, "", evidence.Pass, "NO REGRESSION"},
 		{"two disturbances", map[int][]string{11: {late, late}}, "", evidence.Inconclusive, "2 of 5 trials of the last session are not valid"},
 	} {
 		var sessions []compare.Side
@@ -60,14 +60,14 @@ func TestSharesFromSessionToSession(t *testing.T) {
 	for _, tt := range []struct {
 		why     string
 		refused []int64 // in each trial of a session
-		want    evidence.Verdict
+		want    evidence.Outcome
 	}{
-		{"new", []int64{0, 0, 0, 0, 0, 0, 0, 0, 0, 750}, evidence.Regression},
-		{"in most sessions by now", []int64{0, 0, 0, 750, 750, 750, 750, 750, 750, 750}, evidence.Regression},
-		{"mended", []int64{0, 0, 0, 750, 750, 750, 750, 750, 750, 0}, evidence.NoRegression},
-		{"as on other bad days", []int64{50, 90, 40, 60, 100, 30, 70, 50, 40, 110}, evidence.NoRegression},
+		{"new", []int64{0, 0, 0, 0, 0, 0, 0, 0, 0, 750}, evidence.Fail},
+		{"in most sessions by now", []int64{0, 0, 0, 750, 750, 750, 750, 750, 750, 750}, evidence.Fail},
+		{"mended", []int64{0, 0, 0, 750, 750, 750, 750, 750, 750, 0}, evidence.Pass},
+		{"as on other bad days", []int64{50, 90, 40, 60, 100, 30, 70, 50, 40, 110}, evidence.Pass},
 		{"one day that is worse than all", []int64{50, 90, 40, 60, 100, 30, 70, 50, 40, 200}, evidence.Inconclusive},
-		{"three such days", []int64{50, 90, 40, 60, 100, 30, 70, 210, 190, 200}, evidence.Regression},
+		{"three such days", []int64{50, 90, 40, 60, 100, 30, 70, 210, 190, 200}, evidence.Fail},
 	} {
 		var sessions []compare.Side
 		for n, refused := range tt.refused {

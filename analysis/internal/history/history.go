@@ -12,7 +12,6 @@ import (
 	"math"
 	"slices"
 
-	"felix/analysis/internal/beside"
 	"felix/analysis/internal/compare"
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/evidence"
@@ -134,7 +133,7 @@ type Point struct {
 	NewVersions []runrecord.VersionChange
 
 	// Both are nil in a session without a base.
-	pairs *beside.Case
+	pairs *compare.Beside
 	base  *joinedBase
 
 	speed      speed.Reading
@@ -203,7 +202,7 @@ func misses(session compare.Side, p *Point) bool {
 	isPlanned := slices.Contains(session.Session.Grid.Keys(), p.Case.Key)
 	recorded := func(c bycase.MeasuredCase) bool { return c.Case.Key == p.Case.Key && len(c.Perturbed) == 0 }
 	if hasBase := session.Session.Kind == store.SessionKindAB; hasBase || p.pairs != nil {
-		paired := func(c beside.Case) bool { return recorded(*c.Head.MeasuredCase) }
+		paired := func(c compare.Beside) bool { return recorded(*c.Head.MeasuredCase) }
 		return hasBase && p.pairs != nil && isPlanned && !slices.ContainsFunc(session.Beside, paired)
 	}
 	return session.Session.MemberWith(p.Key).Host.Fingerprint == p.member().Host.Fingerprint && isPlanned && !slices.ContainsFunc(session.Cells, recorded)
@@ -341,5 +340,5 @@ func (p *Point) cellKey() cellKey {
 
 // sameSettings compares two points of one series.
 func (p *Point) sameSettings(other *Point) bool {
-	return beside.SameSettings(p.Config, other.Config) && (p.pairs == nil || slices.Equal(p.pairs.Head.Server.Set, other.pairs.Head.Server.Set))
+	return compare.SameSettings(p.Config, other.Config) && (p.pairs == nil || slices.Equal(p.pairs.Head.Server.Set, other.pairs.Head.Server.Set))
 }

@@ -16,6 +16,7 @@ import (
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/history"
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/contrast"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
@@ -102,7 +103,7 @@ func TestHistoryFindsTheStep(t *testing.T) {
 			}
 			continue
 		}
-		if len(s.Changes) != 1 || s.Changes[0].At != 10 || !s.Changes[0].Worse || math.Abs(s.Changes[0].Ratio-1.12) > 0.02 || s.Changes[0].P > 0.01 {
+		if len(s.Changes) != 1 || s.Changes[0].At != 10 || s.Changes[0].Finding() != contrast.Worse || math.Abs(s.Changes[0].Ratio-1.12) > 0.02 || s.Changes[0].P > 0.01 {
 			t.Errorf("%s: changes %+v, want one at 10, worse by 12 %%", s.Metric, s.Changes)
 		}
 	}
@@ -137,7 +138,7 @@ func TestHistoryDirections(t *testing.T) {
 			if s.Metric != runrecord.DeliveredBytesPerSec {
 				continue
 			}
-			if len(s.Changes) != tt.changes || tt.changes > 0 && s.Changes[0].Worse != tt.worse {
+			if len(s.Changes) != tt.changes || tt.changes > 0 && (s.Changes[0].Finding() == contrast.Worse) != tt.worse {
 				t.Errorf("%d sessions, x%v: %+v, want %d, worse %v", tt.n, tt.step, s.Changes, tt.changes, tt.worse)
 			}
 		}

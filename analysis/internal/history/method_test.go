@@ -22,16 +22,16 @@ func TestTailOfAnOlderBenchIsASeriesOfItsOwn(t *testing.T) {
 	watch := strings.Repeat("w", 12)
 	for _, tt := range []struct {
 		sessions string // by the old bench, by one with a busy watch, by the new one, or by the new one with a slower tail
-		verdict  evidence.Verdict
+		verdict  evidence.Outcome
 		want     results
 	}{
-		{old, evidence.NoRegression, results{"p50": same, "p99": same}},
-		{old + today, evidence.NoRegression, results{"p50": same, "old p99": same + ", ended", "p99": same}},
-		{watch + today, evidence.NoRegression, results{"p50": same, "old p99": same + ", ended", "p99": same}},
-		{old + watch, evidence.NoRegression, results{"p50": same, "old p99": same + ", ended", "p99": same}},
-		{today + old + today, evidence.NoRegression, results{"p50": same, "old p99": same + ", ended", "p99": same}},
+		{old, evidence.Pass, results{"p50": same, "p99": same}},
+		{old + today, evidence.Pass, results{"p50": same, "old p99": same + ", ended", "p99": same}},
+		{watch + today, evidence.Pass, results{"p50": same, "old p99": same + ", ended", "p99": same}},
+		{old + watch, evidence.Pass, results{"p50": same, "old p99": same + ", ended", "p99": same}},
+		{today + old + today, evidence.Pass, results{"p50": same, "old p99": same + ", ended", "p99": same}},
 		{old + "nnnn", evidence.Inconclusive, results{"p50": same, "old p99": same + ", ended", "p99": "too few sessions"}},
-		{old + today + slower, evidence.Regression, results{"p50": same, "old p99": same + ", ended", "p99": "regression"}},
+		{old + today + slower, evidence.Fail, results{"p50": same, "old p99": same + ", ended", "p99": "regression"}},
 	} {
 		var all []compare.Side
 		for _, letter := range tt.sessions {
@@ -77,7 +77,7 @@ func TestReportedMemoryIsASeriesOfItsOwn(t *testing.T) {
 			got[s.Label()] = len(s.Points)
 		}
 	}
-	if diff := cmp.Diff(map[string]int{"RSS": sessions / 2, "RSS (reported)": sessions / 2}, got); diff != "" || report.Verdict() == evidence.Regression {
+	if diff := cmp.Diff(map[string]int{"RSS": sessions / 2, "RSS (reported)": sessions / 2}, got); diff != "" || report.Verdict() == evidence.Fail {
 		t.Errorf("%q (-want +got):\n%s", report.Verdict(), diff)
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 func TestObscuredSessionsNeitherPassNorFail(t *testing.T) {
 	const sessions = 24
-	for from, want := range map[int]evidence.Verdict{0: evidence.Inconclusive, sessions / 2: evidence.Inconclusive, sessions: evidence.NoRegression} {
+	for from, want := range map[int]evidence.Outcome{0: evidence.Inconclusive, sessions / 2: evidence.Inconclusive, sessions: evidence.Pass} {
 		var all []compare.Side
 		for i := range sessions {
 			obscured := 0

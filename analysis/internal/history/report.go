@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"felix/analysis/internal/compare"
 	"felix/analysis/internal/flat"
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/contrast"
@@ -63,8 +64,8 @@ func (r *Report) screen() display.Screen {
 			screen.Reasons = append(screen.Reasons, "regression: "+name+": "+s.changeText(s.Regression))
 		}
 		for _, c := range s.Changes {
-			if s.Regression == nil || c != *s.Regression {
-				changes = append(changes, direction(c.Worse)+": "+name+": "+s.changeText(&c))
+			if s.Regression == nil || c.From != s.Regression.From || c.At != s.Regression.At || c.Head != s.Regression.Head {
+				changes = append(changes, string(c.Finding())+": "+name+": "+s.changeText(&c))
 			}
 		}
 		for _, c := range s.explained {
@@ -128,18 +129,18 @@ func (r *Report) headline() string {
 	limit := phrase.Percent(r.FailOn) + " %"
 	guiltyShares := slices.IndexFunc(r.found.Shares, func(s evidence.Shares) bool { return s.Weight == evidence.Guilty })
 	switch v := r.Verdict(); {
-	case v == evidence.Regression && guiltyShares >= 0:
+	case v == evidence.Fail && guiltyShares >= 0:
 		return fmt.Sprintf("REGRESSION after %s: more messages %s than before", sessions, r.found.Shares[guiltyShares].Kind)
-	case v == evidence.Regression && r.found.Weight() == evidence.Guilty:
+	case v == evidence.Fail && r.found.Weight() == evidence.Guilty:
 		return fmt.Sprintf("REGRESSION after %s: faults of the system in the last one", sessions)
-	case v == evidence.Regression:
+	case v == evidence.Fail:
 		regressions := r.count(func(s *Series) bool { return s.Regression != nil })
 		return fmt.Sprintf("REGRESSION in %d %s after %s: at least %s worse, and still so", regressions, of, sessions, limit)
 	case v == evidence.Inconclusive && r.count(func(s *Series) bool { return s.jump != "" }) > 0:
 		return fmt.Sprintf("INCONCLUSIVE after %s: the last %d are several times worse", sessions, jumpSessions)
 	case v == evidence.Inconclusive:
 		return fmt.Sprintf("INCONCLUSIVE after %s: not every series can show a regression", sessions)
-	case v == evidence.NoRegression:
+	case v == evidence.Pass:
 		return fmt.Sprintf("NO REGRESSION FOUND after %s: no series has become and stayed %s worse", sessions, limit)
 	case changed > 0:
 		return fmt.Sprintf("CHANGES in %d %s after %s", changed, of, sessions)
@@ -214,7 +215,7 @@ func (s *Series) columns() []string {
 	result := "no change found"
 	switch {
 	case s.Regression != nil:
-		result = string(evidence.Regression)
+		result = compare.VerdictText(evidence.Fail)
 	case s.last().Figure.Obscured:
 		result = "the bench was late"
 	case s.lacksLast():
@@ -226,7 +227,7 @@ func (s *Series) columns() []string {
 	case s.tooShort():
 		result = "too few sessions"
 	case len(s.Changes) == 1:
-		result = direction(s.Changes[0].Worse)
+		result = string(s.Changes[0].Finding())
 	case len(s.Changes) > 1:
 		result = phrase.Count(len(s.Changes), "change")
 	case s.doubt != "":
@@ -243,10 +244,6 @@ func (s *Series) fromTo(from, to float64) string {
 	return fmt.Sprintf("%s -> %s %s", unit.Number(from), unit.Number(to), unit.Name)
 }
 
-func direction(worse bool) string {
-	return phrase.Either(worse, "worse", "better")
-}
-
 // changeText describes a change: its size, its commits, and what else changed with it.
 func (s *Series) changeText(c *Change) string {
 	before, after := &s.Points[c.From], &s.Points[c.At]
@@ -254,8 +251,8 @@ func (s *Series) changeText(c *Change) string {
 	if c.Slope {
 		shape = "over " + phrase.Count(c.At-c.From, "session")
 	}
-	text := fmt.Sprintf("%s %s (%s, p %s) %s from %s to %s", s.Label(), contrast.By(c.Ratio).Words(),
-		s.fromTo(c.Before, c.After), phrase.PValue(c.P), shape, before.Name(), after.Name())
+	text := fmt.Sprintf("%s %s (%s, p %s) %s from %s to %s", s.Label(), c.Words(),
+		s.fromTo(c.Base, c.Head), phrase.PValue(c.P), shape, before.Name(), after.Name())
 	if server := after.Session.Server; server != nil && server.Subject != "" {
 		text += fmt.Sprintf(" %q", server.Subject)
 	}
@@ -307,7 +304,7 @@ func (r *Report) WriteJSON(w io.Writer) error {
 		Schema:    Schema,
 		Sessions:  len(r.Sessions),
 		FailOn:    r.FailOn,
-		Verdict:   r.Verdict(),
+		Verdict:   phrase.Either(r.FailOn > 0, compare.VerdictText(r.Verdict()), ""),
 		Level:     r.Level,
 		Caveat:    r.caveat(),
 		Points:    r.pointRows(),
@@ -316,13 +313,13 @@ func (r *Report) WriteJSON(w io.Writer) error {
 }
 
 type jsonReport struct {
-	Schema   string           `json:"schema"`
-	Sessions int              `json:"sessions"`
-	Level    float64          `json:"level"`
-	FailOn   float64          `json:"fail_on,omitempty"`
-	Verdict  evidence.Verdict `json:"verdict,omitempty"`
-	Caveat   string           `json:"caveat"`
-	Points   []flat.Row       `json:"points"`
+	Schema   string     `json:"schema"`
+	Sessions int        `json:"sessions"`
+	Level    float64    `json:"level"`
+	FailOn   float64    `json:"fail_on,omitempty"`
+	Verdict  string     `json:"verdict,omitempty"`
+	Caveat   string     `json:"caveat"`
+	Points   []flat.Row `json:"points"`
 
 	Anomalies []evidence.Shares `json:"anomalies,omitempty"` // with the last sessions as head
 }
@@ -356,7 +353,7 @@ func fieldsOf(s *Series, p *Point, change *Change) flat.Row {
 	if change != nil {
 		changeRatio = flat.Number(change.Ratio)
 		changeP = flat.Number(change.P)
-		changeWorse = change.Worse
+		changeWorse = change.Finding() == contrast.Worse
 		changeFrom = s.Points[change.From].member().SessionID
 	}
 	var measuredBeside string

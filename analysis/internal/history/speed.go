@@ -38,19 +38,19 @@ func speedsOf(points []Point) (speeds []speed.Reading) {
 }
 
 // around returns the speeds in the last sessions before a change, and in the first after it.
-func (s *Series) around(c stat.Change) (before, after []speed.Reading) {
-	return speedsOf(s.Points[max(0, c.From+1-stat.MinLevel) : c.From+1]), speedsOf(s.Points[c.At:min(len(s.Points), c.At+stat.MinLevel)])
+func (s *Series) around(from, at int) (before, after []speed.Reading) {
+	return speedsOf(s.Points[max(0, from+1-stat.MinLevel) : from+1]), speedsOf(s.Points[at:min(len(s.Points), at+stat.MinLevel)])
 }
 
 // fasterAfter returns the speed of the machine after a change divided by that before it, or NaN if that is unknown.
-func (s *Series) fasterAfter(c stat.Change) float64 {
-	before, after := s.around(c)
+func (s *Series) fasterAfter(from, at int) float64 {
+	before, after := s.around(from, at)
 	return speed.Typical(after).Over(speed.Typical(before))
 }
 
 // mayBeMachine reports whether a move of the logarithms would vanish with another slope that the trials allow.
 func (s *Series) mayBeMachine(move stat.Change) bool {
-	faster := s.fasterAfter(move)
+	faster := s.fasterAfter(move.From, move.At)
 	share, asMeasured := s.effect.Share(faster), move.After-move.Before+s.effect.Slope*math.Log(faster)
 	return share.Least < asMeasured && asMeasured < share.Most
 }
@@ -58,13 +58,13 @@ func (s *Series) mayBeMachine(move stat.Change) bool {
 // machineText says what the machine has added to a change that was found at equal speed. It is "" if that is little.
 func (s *Series) machineText(c *Change) string {
 	const noticeable = 0.02
-	faster := s.fasterAfter(c.Change)
+	faster := s.fasterAfter(c.From, c.At)
 	added := math.Pow(faster, s.effect.Slope)
 	if math.IsNaN(added) || contrast.By(added).Size() < noticeable {
 		return ""
 	}
 	text := fmt.Sprintf("at equal speed of the machine (as measured %s, on one %s)", contrast.By(c.Ratio*added).Words(), speed.Words(faster))
-	if speed.HardlyOverlap(s.around(c.Change)) {
+	if speed.HardlyOverlap(s.around(c.From, c.At)) {
 		text += ", an extrapolation"
 	}
 	return text
@@ -76,7 +76,7 @@ func (s *Series) explainedText(c *Change) string {
 		return s.otherMachineText(c)
 	}
 	return fmt.Sprintf("%s %s from %s to %s, but the machine was %s; no change found at equal speed",
-		s.Label(), contrast.By(c.Ratio).Words(), s.Points[c.From].Name(), s.Points[c.At].Name(), speed.Words(s.fasterAfter(c.Change)))
+		s.Label(), c.Words(), s.Points[c.From].Name(), s.Points[c.At].Name(), speed.Words(s.fasterAfter(c.From, c.At)))
 }
 
 func (s *Series) knowsSpeed() bool {

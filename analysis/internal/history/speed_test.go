@@ -20,13 +20,13 @@ func TestHistoryJudgesAtEqualSpeed(t *testing.T) {
 	for _, tt := range []struct {
 		name             string
 		power, speed, us float64
-		want             evidence.Verdict
+		want             evidence.Outcome
 		says             string
 	}{
-		{"a slower machine", 2, 0.8, 100, evidence.NoRegression, "no change found at equal speed"},
-		{"a machine that is half as fast", 2, 0.5, 100, evidence.NoRegression, "no change found at equal speed"},
-		{"a regression that a faster machine hides", 2, 1.14, 130, evidence.Regression, "at equal speed of the machine (as measured"},
-		{"a regression behind a timer, on a slower machine", 0, 0.88, 130, evidence.Regression, "0 of 2 series follow it"},
+		{"a slower machine", 2, 0.8, 100, evidence.Pass, "no change found at equal speed"},
+		{"a machine that is half as fast", 2, 0.5, 100, evidence.Pass, "no change found at equal speed"},
+		{"a regression that a faster machine hides", 2, 1.14, 130, evidence.Fail, "at equal speed of the machine (as measured"},
+		{"a regression behind a timer, on a slower machine", 0, 0.88, 130, evidence.Fail, "0 of 2 series follow it"},
 	} {
 		m, us := casetest.Machine{Rand: rand.New(rand.NewPCG(1, 2)), Speed: 1, Varies: 0.05, Power: tt.power, Rest: 0.02}, 100.0
 		var sessions []compare.Side

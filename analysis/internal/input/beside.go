@@ -4,7 +4,6 @@ import (
 	"slices"
 	"sync"
 
-	"felix/analysis/internal/beside"
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/load"
 	"felix/internal/judge/bycase"
@@ -18,7 +17,7 @@ func BesideBase(s *store.Session) *gate.Experiment {
 	if s.Kind != store.SessionKindAB || s.IsPart() {
 		return nil
 	}
-	if x, err := gate.ReadExperiment(s.Dir); err == nil && beside.Fits(x) {
+	if x, err := gate.ReadExperiment(s.Dir); err == nil && compare.HasOneBase(x) {
 		return x
 	}
 	return nil
@@ -50,8 +49,8 @@ func ReadComparedSides(resultsDir string, names []string, say load.Say) (sides [
 }
 
 // Links returns a function for compare.Side.Links, which reads the sessions of a directory when it is first called.
-func Links(resultsDir string) func() []beside.Case {
-	return sync.OnceValue(func() (cases []beside.Case) {
+func Links(resultsDir string) func() []compare.Beside {
+	return sync.OnceValue(func() (cases []compare.Beside) {
 		sessions, _, _ := store.Sessions(resultsDir) // what cannot be read joins nothing, and the comparison shows the break
 		for _, s := range slices.Backward(sessions) {
 			if BesideBase(s) == nil {

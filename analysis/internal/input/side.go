@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 
-	"felix/analysis/internal/beside"
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/load"
 	"felix/internal/cli"
@@ -170,7 +169,7 @@ func ReadCells(
 	side.Records = sync.OnceValues(func() (map[string]*runrecord.Record, error) { return RecordsByRunID(s) })
 	for _, member := range s.Members() {
 		if x := BesideBase(member); x != nil {
-			side.Beside = append(side.Beside, beside.Cases(member, x, cellsIn(member, s, all))...)
+			side.Beside = append(side.Beside, compare.CasesBeside(member, x, cellsIn(member, s, all))...)
 		}
 	}
 	return side, nil

@@ -5,7 +5,7 @@ import (
 
 	"felix/analysis/internal/view"
 	"felix/internal/judge/effect"
-	"felix/internal/show/effects"
+	"felix/internal/show/table"
 	"felix/internal/small/phrase"
 )
 
@@ -23,14 +23,14 @@ func addEffects(p *Page, s *view.Session) {
 	figures := effect.Of(s.Cells, s.Names)
 	if both := latencyAndRate(s); both != "" {
 		p.Verdict = both
-	} else if headlines := effects.Sentences(figures); len(headlines) > 0 {
+	} else if headlines := table.EffectsSentences(figures); len(headlines) > 0 {
 		p.Verdict = strings.TrimSuffix(asSentence(withSymbols(strings.Join(headlines, "; "))), ".")
 	}
 	for i := range figures {
 		f := &figures[i]
-		table := effects.Table(f)
-		shown := Effects{Title: strings.TrimSuffix(asSentence(effects.Title(f)), "."), Heads: table.Heads, Notes: phrase.Each(effects.Notes(f), withSymbols)}
-		for _, row := range table.Rows {
+		t := table.Effects(f)
+		shown := Effects{Title: strings.TrimSuffix(asSentence(table.EffectsTitle(f)), "."), Heads: t.Heads, Notes: phrase.Each(table.EffectsNotes(f), withSymbols)}
+		for _, row := range t.Rows {
 			shown.Rows = append(shown.Rows, phrase.Each(row, withSymbols))
 		}
 		p.Effects = append(p.Effects, shown)

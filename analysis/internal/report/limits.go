@@ -24,11 +24,11 @@ func (sr *Report) addLimits(p *Page) error {
 		}
 		held = append(held, own...)
 	}
-	leading := slices.IndexFunc(held, func(l absolute.HeldLimit) bool { return l.Answer == evidence.Bad })
+	leading := slices.IndexFunc(held, func(l absolute.HeldLimit) bool { return l.Answer == evidence.Fail })
 	if leading >= 0 {
 		p.Tone = Bad
 	} else if p.Tone != Bad { // or the verdict says why nothing is judged
-		leading = slices.IndexFunc(held, func(l absolute.HeldLimit) bool { return l.Answer == evidence.NoAnswer })
+		leading = slices.IndexFunc(held, func(l absolute.HeldLimit) bool { return l.Answer == evidence.CannotJudge })
 	}
 	for i, l := range held {
 		if i != leading {

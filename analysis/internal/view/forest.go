@@ -75,7 +75,7 @@ func forestOf(c compare.Comparison, rows []compare.Row) *chart.Forest {
 		}
 	}
 	for _, m := range c.Missing {
-		plot.Rows = append(plot.Rows, chart.ForestRow{Cell: m.Cell, Metric: chart.NoResult, Ratio: math.NaN(), Note: c.ForPeople(m.Why)})
+		plot.Rows = append(plot.Rows, chart.ForestRow{Cell: m.Cell, Metric: chart.NoResult, Change: contrast.By(math.NaN()), Note: c.ForPeople(m.Why)})
 	}
 	if names := casesWithoutTrials(&c); len(names) > 0 {
 		const maxListed = 3
@@ -152,19 +152,8 @@ func forestRowOf(r *compare.Row, c *compare.Comparison) chart.ForestRow {
 	if r.Design == estimate.Sessions {
 		sampleSize = min(r.Base.Figure.N, r.Head.Figure.N)
 	}
-	return chart.ForestRow{
-		Medians:        r.Change().Values(),
-		Metric:         r.Label,
-		HigherIsBetter: r.Metric.HigherIsBetter(),
-		Ratio:          r.Ratio,
-		Low:            r.Low,
-		High:           r.High,
-		TooFewTrials:   !r.Enough,
-		N:              sampleSize,
-		Note:           findingText(r, c.Sides),
-		Worse:          r.Finding == contrast.Worse,
-		Better:         r.Finding == contrast.Better,
-	}
+	change := r.Change()
+	return chart.ForestRow{Change: change, Medians: change.Values(), Metric: r.Label, TooFewTrials: !r.Enough, N: sampleSize, Note: findingText(r, c.Sides)}
 }
 
 // findingText returns the row's finding, or the reason why the row was not judged.

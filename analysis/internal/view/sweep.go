@@ -47,11 +47,10 @@ func (s *Session) sweepPictures() ([]chart.Picture, error) {
 		}
 		for _, p := range course.Points {
 			const titleWidth = 44
+			change := p.Result.Change()
+			change.Significant = p.Finding == verdict.Worse || p.Finding == verdict.Better
 			plot.Rows = append(plot.Rows, chart.ForestRow{
-				Cell: phrase.Cut(w.Range.Title(p.To), titleWidth), Metric: metric.Label(), HigherIsBetter: metric.HigherIsBetter(),
-				Ratio: float64(p.Result.Ratio), Low: float64(p.Result.Low), High: float64(p.Result.High),
-				N: p.Result.N, TooFewTrials: !p.Result.HasInterval(),
-				Worse: p.Finding == verdict.Worse, Better: p.Finding == verdict.Better,
+				Cell: phrase.Cut(w.Range.Title(p.To), titleWidth), Metric: metric.Label(), Change: change, N: p.Result.N, TooFewTrials: !p.Result.HasInterval(),
 			})
 		}
 		kind := "sweep-" + strings.Trim(notInFileName.ReplaceAllString(strings.ToLower(metric.Label()), "-"), "-")

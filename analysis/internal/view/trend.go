@@ -5,6 +5,7 @@ import (
 
 	"felix/analysis/internal/chart"
 	"felix/analysis/internal/history"
+	"felix/internal/judge/contrast"
 	"felix/internal/small/phrase"
 )
 
@@ -36,10 +37,10 @@ func TrendOf(s *history.Series) *chart.Trend {
 		trend.Changes = append(trend.Changes, chart.TrendChange{
 			At:     change.At,
 			Way:    change.At - change.From - 1,
-			Before: change.Before,
-			After:  change.After,
-			Text:   phrase.SignedPercent(change.Ratio-1) + " %",
-			Worse:  change.Worse,
+			Before: change.Base,
+			After:  change.Head,
+			Text:   change.Percent(),
+			Worse:  change.Finding() == contrast.Worse,
 		})
 	}
 	return trend

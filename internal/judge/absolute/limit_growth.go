@@ -57,15 +57,15 @@ func parseGrowth[N ~int64](text, examples string, parseAmount func(string) (N, e
 
 // holdGrowth is Hold for a metric of growth. The limit is broken only by what the trials have proved, and holds only if they have
 // ruled out more.
-func (l *Limit) holdGrowth(trials []*runrecord.Record) (answer evidence.Answer, shown string) {
+func (l *Limit) holdGrowth(trials []*runrecord.Record) (answer evidence.Outcome, shown string) {
 	doubt, unseen := "", false
 	for _, r := range trials {
 		t := l.Metric.Trend(r)
 		switch {
 		case t == nil:
-			return evidence.NoAnswer, fmt.Sprintf("it takes a load of at least %v; give --duration 5m", runrecord.MinGrowthTime)
+			return evidence.CannotJudge, fmt.Sprintf("it takes a load of at least %v; give --duration 5m", runrecord.MinGrowthTime)
 		case t.Slope == nil:
-			return evidence.NoAnswer, episodetext.Doubt(r, l.Metric)
+			return evidence.CannotJudge, episodetext.Doubt(r, l.Metric)
 		case t.Doubt != "":
 			doubt, unseen = episodetext.Doubt(r, l.Metric), unseen || t.Doubt == runrecord.DoubtUnseen
 		}
@@ -79,11 +79,11 @@ func (l *Limit) holdGrowth(trials []*runrecord.Record) (answer evidence.Answer, 
 	shown = fmt.Sprintf("%s, between %s and %s, %s", unit.Text(slope.PerMinute), unit.Number(slope.Least), unit.Number(slope.Most), n)
 	switch {
 	case slope.Least > l.Bound:
-		return evidence.Bad, shown
+		return evidence.Fail, shown
 	case slope.Most <= l.Bound && !unseen:
-		return evidence.Good, shown
+		return evidence.Pass, shown
 	}
-	return evidence.NoAnswer, shown + "; " + cmp.Or(doubt, "a longer run narrows that")
+	return evidence.CannotJudge, shown + "; " + cmp.Or(doubt, "a longer run narrows that")
 }
 
 // MedianSlope returns the median of each figure of the trials' slopes. Every trial must have one.

@@ -34,13 +34,13 @@ type RunVerdict struct {
 	Limits []HeldLimit
 
 	weight  evidence.Weight
-	figures evidence.Answer
+	figures evidence.Outcome
 }
 
 // HeldLimit is the result of one limit in one case.
 type HeldLimit struct {
 	Name   string
-	Answer evidence.Answer
+	Answer evidence.Outcome
 	Shown  string // what shows it
 	Moot   bool   // the case offers too little for the limit
 }
@@ -51,9 +51,9 @@ func (l HeldLimit) String() string {
 	switch {
 	case l.Moot:
 		outcome = "does not apply"
-	case l.Answer == evidence.Good:
+	case l.Answer == evidence.Pass:
 		outcome = "holds"
-	case l.Answer == evidence.Bad:
+	case l.Answer == evidence.Fail:
 		outcome = "is broken"
 	}
 	return fmt.Sprintf("%s %s: %s", l.Name, outcome, l.Shown)
@@ -64,12 +64,12 @@ func (l HeldLimit) String() string {
 func (r Run) Judge() *RunVerdict {
 	all := slices.Concat(r.Trials, r.Spare)
 	trials := evidence.OfAll(all)
-	v := &RunVerdict{weight: evidence.Alone(trials).Weight(), figures: evidence.Good, Trials: trials}
+	v := &RunVerdict{weight: evidence.Alone(trials).Weight(), figures: evidence.Pass, Trials: trials}
 	v.Faults = faultsText(where(all, (*runrecord.Record).HasFault), len(all))
 	if r.Incomplete || len(r.Trials) == 0 || len(where(r.Trials, pairing.IsValid)) < len(r.Trials) {
-		v.figures = evidence.NoAnswer
+		v.figures = evidence.CannotJudge
 	}
-	valid := evidence.Decide(v.weight, v.figures) == evidence.Good
+	valid := evidence.Decide(v.weight, v.figures) == evidence.Pass
 	rest, hasRest := r.withoutOutages()
 	for i := range r.Limits {
 		if l := &r.Limits[i]; valid {
@@ -81,7 +81,7 @@ func (r Run) Judge() *RunVerdict {
 		}
 	}
 	for _, l := range v.Limits {
-		if l.Answer != evidence.Good && v.figures != evidence.Bad {
+		if l.Answer != evidence.Pass && v.figures != evidence.Fail {
 			v.figures = l.Answer
 		}
 	}
@@ -153,7 +153,7 @@ func (r Run) holdCases(l *Limit) (held []HeldLimit) {
 		}
 		h.Answer, h.Shown = l.Hold(trials)
 		if why := l.RuledOut(&trials[0].Case); why != "" {
-			h.Answer, h.Shown, h.Moot = evidence.Good, why, true
+			h.Answer, h.Shown, h.Moot = evidence.Pass, why, true
 		} else if allowed := evidence.OfAll(trials).Allowed(); allowed != "" {
 			h.Shown += "; " + allowed
 		}
@@ -163,7 +163,7 @@ func (r Run) holdCases(l *Limit) (held []HeldLimit) {
 }
 
 // Hold holds the median of the valid trials of one case to the limit.
-func (l *Limit) Hold(trials []*runrecord.Record) (answer evidence.Answer, shown string) {
+func (l *Limit) Hold(trials []*runrecord.Record) (answer evidence.Outcome, shown string) {
 	if l.Metric.Info().Kind == runrecord.GrowthMetric {
 		return l.holdGrowth(trials)
 	}
@@ -174,11 +174,11 @@ func (l *Limit) Hold(trials []*runrecord.Record) (answer evidence.Answer, shown 
 	}
 	switch {
 	case slices.ContainsFunc(trials, l.LeavesOut):
-		return evidence.Bad, "not every message arrived"
+		return evidence.Fail, "not every message arrived"
 	case slices.ContainsFunc(trials, l.Metric.NeverRecovered):
-		return evidence.Bad, "it had not recovered when the load ended"
+		return evidence.Fail, "it had not recovered when the load ended"
 	case slices.ContainsFunc(values, math.IsNaN):
-		return evidence.NoAnswer, fmt.Sprintf("a run of %d messages has not measured the %s", samples/int64(len(trials)), l.Metric.Info().PlainName)
+		return evidence.CannotJudge, fmt.Sprintf("a run of %d messages has not measured the %s", samples/int64(len(trials)), l.Metric.Info().PlainName)
 	}
 	median := stat.Median(values)
 	unit := phrase.UnitOf(l.Metric.Unit(), median)
@@ -192,11 +192,11 @@ func (l *Limit) Hold(trials []*runrecord.Record) (answer evidence.Answer, shown 
 	}
 	if l.Metric.Speed(median) < l.Metric.Speed(l.Bound) {
 		if share := l.excuse(trials); share != nil {
-			return evidence.NoAnswer, shown + "; " + share.String()
+			return evidence.CannotJudge, shown + "; " + share.String()
 		}
-		return evidence.Bad, shown
+		return evidence.Fail, shown
 	}
-	return evidence.Good, shown
+	return evidence.Pass, shown
 }
 
 // ExitCode returns the exit code of the command.

@@ -81,9 +81,9 @@ func searchWeight(c *store.Capacity) evidence.Weight {
 
 // SearchExitCode returns the exit code of a search with this result.
 func SearchExitCode(c *store.Capacity, interrupted bool) int {
-	figures := evidence.Good
+	figures := evidence.Pass
 	if c.MsgsPerSec == nil || interrupted {
-		figures = evidence.NoAnswer
+		figures = evidence.CannotJudge
 	}
 	return evidence.ExitCode(evidence.Measuring, searchWeight(c), figures)
 }

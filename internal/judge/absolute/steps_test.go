@@ -22,12 +22,12 @@ func TestALimitOnTheRecovery(t *testing.T) {
 	}
 	for name, tt := range map[string]struct {
 		runrecord.Recovery
-		want evidence.Answer
+		want evidence.Outcome
 	}{
-		"at once":             {runrecord.Recovery{Bursts: 3, MedianNs: new(int64(0))}, evidence.Good},
-		"too slow":            {runrecord.Recovery{Bursts: 3, MedianNs: new(int64(3e9))}, evidence.Bad},
-		"not within the load": {runrecord.Recovery{Bursts: 1, MedianNs: new(int64(1e9)), Unfinished: 1}, evidence.Bad},
-		"unknown":             {runrecord.Recovery{Unknown: runrecord.RecoveryNoCalm}, evidence.NoAnswer},
+		"at once":             {runrecord.Recovery{Bursts: 3, MedianNs: new(int64(0))}, evidence.Pass},
+		"too slow":            {runrecord.Recovery{Bursts: 3, MedianNs: new(int64(3e9))}, evidence.Fail},
+		"not within the load": {runrecord.Recovery{Bursts: 1, MedianNs: new(int64(1e9)), Unfinished: 1}, evidence.Fail},
+		"unknown":             {runrecord.Recovery{Unknown: runrecord.RecoveryNoCalm}, evidence.CannotJudge},
 	} {
 		if got, shown := limit.Hold([]*runrecord.Record{{Steps: &runrecord.Steps{Recovery: tt.Recovery}}}); got != tt.want {
 			t.Errorf("%s: %v, %s", name, got, shown)

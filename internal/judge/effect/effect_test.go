@@ -13,7 +13,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
-	"felix/internal/show/effects"
+	"felix/internal/show/table"
 	"felix/internal/testkit/casetest"
 	"felix/internal/testkit/displaytest"
 	_ "felix/internal/testkit/hermetic"
@@ -104,10 +104,10 @@ func byBoth(c workload.Case) float64 {
 
 func text(figures effect.Figures, format display.Format) string {
 	p := display.Document{Format: format}
-	for _, line := range effects.Headlines(figures) {
+	for _, line := range table.EffectsHeadlines(figures) {
 		p.Paragraph("", line)
 	}
-	effects.Write(figures, &p)
+	table.WriteEffects(figures, &p)
 	return p.String()
 }
 
@@ -147,7 +147,7 @@ func TestOppositeEffects(t *testing.T) {
 	truth := func(c workload.Case) float64 { return 100 * times((c.Fanout == 10) == (c.Payload == 256), 2) }
 	figures := session{cases: eightCases(), rounds: 5, truth: truth, noise: 0.02}.effects()
 	wantWords(t, figures, "unclear, depends on payload", "unclear, depends on fanout")
-	if got := effects.Headlines(figures); got != nil {
+	if got := table.EffectsHeadlines(figures); got != nil {
 		t.Errorf("headlines %q, want none", got)
 	}
 }
@@ -206,7 +206,7 @@ func TestFivePairsSuffice(t *testing.T) {
 func TestFewPairs(t *testing.T) {
 	figures := session{cases: crossed([]int{256}, []int{1, 10}, []int{1}), rounds: 4, truth: byFanout}.effects()
 	wantWords(t, figures, "x3.00 [3.00, 3.00]* 1 4 n too small", "*: their range")
-	if got := effects.Headlines(figures); got != nil {
+	if got := table.EffectsHeadlines(figures); got != nil {
 		t.Errorf("headlines %q, want none", got)
 	}
 }

@@ -1,48 +1,38 @@
 package evidence
 
-// Answer is what a command concludes.
-type Answer uint8
+import "felix/internal/small/enum"
+
+// Outcome is what a command concludes, or a limit in it. The zero value is CannotJudge, so that an empty result never passes.
+type Outcome uint8
 
 const (
-	NoAnswer  Answer = iota // there is nothing to judge
-	Good                    // the figures are there, and meet what was asked of them
-	Uncertain               // neither good nor bad is shown
-	Bad                     // a figure is worse than that of base, or beyond a limit
-	Broken                  // the server is guilty, whatever its figures are
+	CannotJudge  Outcome = iota // bad or missing input, sides that cannot be compared, or too few trials to ever fail
+	Pass                        // the figures are there, and meet what was asked of them
+	Fail                        // a figure is worse than that of base or beyond a limit, or the server is Guilty
+	Inconclusive                // neither was shown when measuring ended
+	Continue                    // neither is shown, and more trials follow
 )
 
-// Decide lets the weight of the evidence overrule the answer about the figures. Only guilt turns it against the server, and
-// only clear evidence leaves it good.
-func Decide(w Weight, figures Answer) Answer {
-	switch {
-	case w == Guilty:
-		return Broken
-	case w == Suspect && figures == Good:
-		return Uncertain
-	}
-	return figures
+var outcomeTexts = enum.Names[Outcome]{"cannot_judge", "pass", "fail", "inconclusive", "continue"}
+
+func (o Outcome) String() string { return outcomeTexts.Name(o) }
+
+func (o Outcome) MarshalText() ([]byte, error) { return []byte(o.String()), nil }
+
+func (o *Outcome) UnmarshalText(text []byte) error {
+	return outcomeTexts.SetField("outcome", o, string(text))
 }
 
-// Verdict is the answer to --fail-on.
-type Verdict string
-
-const (
-	NotJudged    Verdict = ""
-	NoRegression Verdict = "no regression found"
-	Regression   Verdict = "regression"
-	Inconclusive Verdict = "inconclusive" // no regression, but a figure could not show one
-)
-
-// Verdict returns what --fail-on calls the answer.
-func (a Answer) Verdict() Verdict {
-	switch a {
-	case Good:
-		return NoRegression
-	case Bad, Broken:
-		return Regression
-	default:
+// Decide lets the weight of the evidence overrule the outcome of the figures. Only guilt turns it against the server, and
+// only clear evidence leaves a pass.
+func Decide(w Weight, figures Outcome) Outcome {
+	switch {
+	case w == Guilty:
+		return Fail
+	case w == Suspect && figures == Pass:
 		return Inconclusive
 	}
+	return figures
 }
 
 // Family is a group of commands that share their exit codes.
@@ -55,11 +45,16 @@ const (
 )
 
 // exitCodes has the codes of every family. They are released, and scripts depend on them.
-var exitCodes = [...][Broken + 1]int{
-	Measuring:  {Good: 0, Broken: 1, Bad: 3, Uncertain: 1, NoAnswer: 1},
-	Judging:    {Good: 0, Broken: 1, Bad: 1, Uncertain: 3, NoAnswer: 2},
-	Describing: {Good: 0, Broken: 1, Bad: 0, Uncertain: 0, NoAnswer: 2},
+var exitCodes = [...][Continue + 1]int{
+	Measuring:  {Pass: 0, Fail: 3, Inconclusive: 1, Continue: 1, CannotJudge: 1},
+	Judging:    {Pass: 0, Fail: 1, Inconclusive: 3, Continue: 3, CannotJudge: 2},
+	Describing: {Pass: 0, Fail: 0, Inconclusive: 0, Continue: 0, CannotJudge: 2},
 }
 
-// ExitCode returns the exit code of any command that has run or read trials.
-func ExitCode(f Family, w Weight, figures Answer) int { return exitCodes[f][Decide(w, figures)] }
+// ExitCode returns the exit code of any command that has run or read trials. That of a guilty server is 1, whatever its figures are.
+func ExitCode(f Family, w Weight, figures Outcome) int {
+	if w == Guilty {
+		return 1
+	}
+	return exitCodes[f][Decide(w, figures)]
+}

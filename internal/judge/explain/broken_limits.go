@@ -24,9 +24,9 @@ func (c *Case) brokenLimitSentences() (lines []string) {
 	}
 	for _, l := range c.trials.BrokenLimits {
 		switch answer, shown := l.Hold(c.trials.Base); answer {
-		case evidence.Good:
+		case evidence.Pass:
 			lines = append(lines, fmt.Sprintf("%s keeps %s: %s", c.Base, l.Text, shown))
-		case evidence.Bad:
+		case evidence.Fail:
 			lines = append(lines, fmt.Sprintf("%s breaks %s too: %s", c.Base, l.Text, shown))
 		}
 	}

@@ -199,8 +199,8 @@ func (r *Ranking) weight() evidence.Weight {
 	return evidence.Clear
 }
 
-func (r *Ranking) answer() evidence.Answer {
-	hasLimit := func(answer evidence.Answer) bool {
+func (r *Ranking) answer() evidence.Outcome {
+	hasLimit := func(answer evidence.Outcome) bool {
 		return slices.ContainsFunc(r.Servers, func(s Server) bool {
 			return slices.ContainsFunc(s.Limits, func(l HeldLimit) bool { return l.Answer == answer })
 		})
@@ -208,13 +208,13 @@ func (r *Ranking) answer() evidence.Answer {
 	lacksFigure := func(s Server) bool { return s.Provisional || s.Standing == Unmeasured || s.Standing == NoCapacity }
 	switch {
 	case len(r.Servers) == 0 || slices.ContainsFunc(r.Servers, lacksFigure) || r.missesGoal():
-		return evidence.NoAnswer
-	case hasLimit(evidence.Bad):
-		return evidence.Bad
-	case hasLimit(evidence.NoAnswer):
-		return evidence.NoAnswer
+		return evidence.CannotJudge
+	case hasLimit(evidence.Fail):
+		return evidence.Fail
+	case hasLimit(evidence.CannotJudge):
+		return evidence.CannotJudge
 	}
-	return evidence.Good
+	return evidence.Pass
 }
 
 func where(records []*runrecord.Record, matches func(*runrecord.Record) bool) []*runrecord.Record {

@@ -16,13 +16,7 @@ var _ gate.Result = (*Ranking)(nil)
 // Why returns what a reader must know before the table. The outcome is Pass if the exit code is 0.
 func (r *Ranking) Why() (verdict.Outcome, []string) {
 	reasons := slices.Concat(r.Unequal, r.Conditions, r.lastPlaces(), r.amounts(), r.doubts())
-	switch evidence.Decide(r.weight(), r.answer()) {
-	case evidence.Good:
-		return verdict.Pass, reasons
-	case evidence.Bad, evidence.Broken:
-		return verdict.Fail, reasons
-	}
-	return verdict.CannotJudge, reasons
+	return evidence.Decide(r.weight(), r.answer()), reasons
 }
 
 // Evidence returns nothing: those faults are counted for a base and a head.

@@ -128,14 +128,14 @@ type HeldLimit struct {
 	Kept  *bool  `json:"kept"` // nil if it cannot be judged
 	Shown string `json:"shown"`
 
-	Answer evidence.Answer `json:"-"`
+	Answer evidence.Outcome `json:"-"`
 }
 
 func (s *Server) holdLimits(limits []absolute.Limit) {
 	for i := range limits {
 		held := HeldLimit{Limit: limits[i].Text}
-		if held.Answer, held.Shown = limits[i].Hold(s.counted); held.Answer != evidence.NoAnswer {
-			held.Kept = new(held.Answer == evidence.Good)
+		if held.Answer, held.Shown = limits[i].Hold(s.counted); held.Answer != evidence.CannotJudge {
+			held.Kept = new(held.Answer == evidence.Pass)
 		}
 		s.Limits = append(s.Limits, held)
 	}

@@ -275,10 +275,10 @@ func (fs Faults) overrule(o Outcome, reasons []Reason) (Outcome, []Reason) {
 			}
 		}
 	}
-	switch answer := evidence.Decide(fs.weight(), o.answer()); {
-	case answer == evidence.Broken && o != Fail:
+	switch final := evidence.Decide(fs.weight(), o); {
+	case final == Fail && o != Fail:
 		return Fail, first
-	case answer == evidence.Uncertain && o == Pass:
+	case final == Inconclusive && o == Pass:
 		return Inconclusive, append(first,
 			Reason{Code: CodeFault}.Saying("too few to blame %s, but no pass: the measured values are within their margins", HeadSide))
 	}

@@ -122,7 +122,7 @@ func (j *judge) setOutcomes() {
 		r := &j.Limits[i]
 		e := j.caseNamed(r.Case)
 		if r.held != nil {
-			r.Outcome = note(e, *r.held == evidence.Bad && r.N >= agreeingPairs, *r.held == evidence.Good)
+			r.Outcome = note(e, *r.held == evidence.Fail && r.N >= agreeingPairs, *r.held == evidence.Pass)
 			continue
 		}
 		r.Outcome = note(e, s.significant(r.PBeyond), s.provesPass(r.PWithin, r.N, s.isExhausted(e)))

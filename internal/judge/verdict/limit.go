@@ -49,7 +49,7 @@ type LimitResult struct {
 	PWithin    Number  `json:"p_within"`     // "head is within Bound", uncorrected
 	Outcome    Outcome `json:"outcome"`      // as for a metric
 
-	held *evidence.Answer // set in a long case, where it stands in for the tests
+	held *evidence.Outcome // set in a long case, where it stands in for the tests
 }
 
 func (r *LimitResult) String() string { return r.Reason(CodeRemark, "").String() }

@@ -74,7 +74,7 @@ func (j *judge) holdLimitsOfLong(e *examinedCase) {
 			continue
 		}
 		held, shown := l.Hold(heads)
-		if held == evidence.NoAnswer {
+		if held == evidence.CannotJudge {
 			about := Reason{Code: CodeNotJudged, Case: e.paired.Name, Metric: l.Metric}
 			j.leaveOut(e, about.Saying("limit %s: %s", l.Text, shown), false, len(heads) > agreeingPairs)
 			continue

@@ -6,8 +6,9 @@ import (
 	"slices"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/contrast"
+	"felix/internal/judge/effect"
 	"felix/internal/judge/stat"
-	"felix/internal/judge/suspect"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
@@ -108,8 +109,8 @@ func (d *Suspects) planRound(done []session.Done) {
 // wishes returns the cells that want a trial, the most urgent first.
 func (d *Suspects) wishes(done []session.Done) (wishes []wish) {
 	g := d.Arm.Grid
-	result := suspect.Judge(g, bycase.Group(session.RecordsOf(done)))
-	for _, row := range result.With(suspect.Open) {
+	result := effect.Investigate(g, bycase.Group(session.RecordsOf(done)))
+	for _, row := range result.With(contrast.Unclear) {
 		wishes = append(wishes, wishOf(row))
 	}
 	if relay := g.Investigation.Relay; relay > 0 {
@@ -134,9 +135,9 @@ func (d *Suspects) wishes(done []session.Done) (wishes []wish) {
 	return wishes
 }
 
-func wishOf(row suspect.Row) wish {
+func wishOf(row effect.Suspect) wish {
 	const mostToConfirm = 2 * stat.FewestTrials // after so many pairs, a gain that is still open waits its turn
-	pairs, gain := row.Against.Pairs, suspect.Gain(row.Against)
+	pairs, gain := row.Against.Pairs, effect.Gain(row.Against)
 	switch {
 	case pairs == 0 && row.Undoes:
 		return wish{row.Cell, usersSetting, float64(row.Cell)}
@@ -144,7 +145,7 @@ func wishOf(row suspect.Row) wish {
 		return wish{row.Cell, firstLook, float64(row.Cell)}
 	case pairs <= mostToConfirm && gain >= largeGain:
 		return wish{row.Cell, confirming, -gain}
-	case pairs <= mostToConfirm && gain >= suspect.LeastGain:
+	case pairs <= mostToConfirm && gain >= effect.LeastGain:
 		return wish{row.Cell, promising, -gain}
 	case pairs == 1:
 		return wish{row.Cell, secondLook, -gain}
@@ -197,7 +198,7 @@ func (d *Suspects) mayGrow(cell int) bool {
 
 // wantsLonger reports whether t, the last of done, is to be tried again at twice its length.
 func (d *Suspects) wantsLonger(t session.Done, done []session.Done) bool {
-	return !t.Record.Valid && d.mayGrow(t.Case) && suspect.TooBrief(t.Record) && doublings(t.Case, done) <= mostDoubling
+	return !t.Record.Valid && d.mayGrow(t.Case) && effect.TooBrief(t.Record) && doublings(t.Case, done) <= mostDoubling
 }
 
 // doublings returns how often the duration of a cell has been doubled. No cell is briefer than the unchanged case, so that a pair
@@ -205,7 +206,7 @@ func (d *Suspects) wantsLonger(t session.Done, done []session.Done) bool {
 func doublings(cell int, done []session.Done) (n int) {
 	ofBase := 0
 	for _, t := range done {
-		if t.Record.Valid || t.Case != 0 && t.Case != cell || !suspect.TooBrief(t.Record) {
+		if t.Record.Valid || t.Case != 0 && t.Case != cell || !effect.TooBrief(t.Record) {
 			continue
 		}
 		if t.Case == 0 {

@@ -11,7 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/judge/bycase"
-	"felix/internal/judge/suspect"
+	"felix/internal/judge/contrast"
+	"felix/internal/judge/effect"
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
@@ -50,7 +51,7 @@ func (l *laboratory) open(t *testing.T, seed uint64, flags ...grid.Level) *labor
 }
 
 // run goes on with a new design, as a resumed session does.
-func (l *laboratory) run(budget time.Duration) *suspect.Result {
+func (l *laboratory) run(budget time.Duration) *effect.Investigation {
 	g := l.arm.Grid
 	planned := func(t session.Trial) *workload.PlannedCase {
 		c := g.Cells[t.Case]
@@ -79,7 +80,7 @@ func (l *laboratory) run(budget time.Duration) *suspect.Result {
 		budget -= takes(t)
 		l.done = append(l.done, session.Done{Trial: t, Record: l.measure(planned(t), t.Slot.Trial)})
 	}
-	return suspect.Judge(g, bycase.Group(session.RecordsOf(l.done)))
+	return effect.Investigate(g, bycase.Group(session.RecordsOf(l.done)))
 }
 
 func (l *laboratory) measure(c *workload.PlannedCase, round int) *runrecord.Record {
@@ -119,7 +120,7 @@ func speeds(factors map[string]float64) func(*workload.PlannedCase) float64 {
 	}
 }
 
-func changesWith(r *suspect.Result, v suspect.Verdict) (changes []string) {
+func changesWith(r *effect.Investigation, v contrast.Finding) (changes []string) {
 	for _, row := range r.With(v) {
 		changes = append(changes, strings.Join(row.Change, " "))
 	}
@@ -134,14 +135,14 @@ func TestSuspectsAreDecided(t *testing.T) {
 			"transport.gso=off": 0.5, "procs=2": 1.3, "procs=1": 1.17, "topology=split": 1.04, "broker.core_shards=2": 0.7,
 		})}
 		r := l.open(t, 1, flags...).run(10 * time.Minute)
-		if diff := cmp.Diff([]string{"transport.gso=off", "procs=2", "procs=1"}, changesWith(r, suspect.Lever)); diff != "" {
+		if diff := cmp.Diff([]string{"transport.gso=off", "procs=2", "procs=1"}, changesWith(r, contrast.Better)); diff != "" {
 			t.Fatalf("%s: levers (-want +got):\n%s", name, diff)
 		}
-		if open := changesWith(r, suspect.Open); open != nil || r.Relay.N != 5 || len(l.done) > 220 {
+		if open := changesWith(r, contrast.Unclear); open != nil || r.Relay.N != 5 || len(l.done) > 220 {
 			t.Errorf("%s: %d trials, of which %d of the relay, leave %v open", name, len(l.done), r.Relay.N, open)
 		}
-		if both := r.Together; both.Levers != 2 || !both.Against.Enough || math.Abs(suspect.Gain(both.Against)-2.6) > 0.1 {
-			t.Errorf("%s: %d levers together gain %.2f, want 2 and 2.6", name, both.Levers, suspect.Gain(both.Against))
+		if both := r.Together; both.Levers != 2 || !both.Against.Enough || math.Abs(effect.Gain(both.Against)-2.6) > 0.1 {
+			t.Errorf("%s: %d levers together gain %.2f, want 2 and 2.6", name, both.Levers, effect.Gain(both.Against))
 		}
 		if trials := len(l.done); l.run(time.Minute) != nil && len(l.done) != trials {
 			t.Errorf("%s: a finished investigation goes on when it is resumed", name)
@@ -151,7 +152,7 @@ func TestSuspectsAreDecided(t *testing.T) {
 
 // The trial that has selected a lever has no part in its ratio, and alone makes no lever.
 func TestSuspectsNeedFreshTrials(t *testing.T) {
-	for later, want := range map[float64]suspect.Verdict{1: suspect.RuledOut, 1.3: suspect.Lever} {
+	for later, want := range map[float64]contrast.Finding{1: contrast.Same, 1.3: contrast.Better} {
 		looked := false
 		l := laboratory{noise: 0.01, speed: func(c *workload.PlannedCase) float64 {
 			if c.Name != "procs=2" {
@@ -164,9 +165,9 @@ func TestSuspectsNeedFreshTrials(t *testing.T) {
 			return later
 		}}
 		r := l.open(t, 2).run(10 * time.Minute)
-		row := r.Rows[slices.IndexFunc(r.Rows, func(row suspect.Row) bool { return row.Change[0] == "procs=2" })]
-		if row.Verdict != want || row.Against.High > 1.08*later {
-			t.Errorf("3, and then %v: %s at %s, want %s", later, row.Verdict, row.Against, want)
+		row := r.Rows[slices.IndexFunc(r.Rows, func(row effect.Suspect) bool { return row.Change[0] == "procs=2" })]
+		if row.Gains != want || row.Against.High > 1.08*later {
+			t.Errorf("3, and then %v: %s at %s, want %s", later, row.Gains, row.Against, want)
 		}
 	}
 }
@@ -174,7 +175,7 @@ func TestSuspectsNeedFreshTrials(t *testing.T) {
 func TestSuspectsNameTheUsersSettingWithinAMinute(t *testing.T) {
 	for seed := range uint64(10) {
 		l := laboratory{noise: 0.04, speed: speeds(map[string]float64{"transport.gso=off": 0.75})}
-		if got := changesWith(l.open(t, seed, withoutOffload).run(time.Minute), suspect.Lever); !slices.Equal(got, []string{"transport.gso=off"}) {
+		if got := changesWith(l.open(t, seed, withoutOffload).run(time.Minute), contrast.Better); !slices.Equal(got, []string{"transport.gso=off"}) {
 			t.Errorf("seed %d: the levers are %v", seed, got)
 		}
 	}
@@ -201,7 +202,7 @@ func TestSuspectsUnderBadConditions(t *testing.T) {
 
 	tooBrief, ofSplit, remarks := map[string]int{}, 0, map[string]string{}
 	for _, d := range l.done {
-		if name := r.Grid.Cells[d.Case].Name; suspect.TooBrief(d.Record) {
+		if name := r.Grid.Cells[d.Case].Name; effect.TooBrief(d.Record) {
 			tooBrief[name]++
 		} else if name == "topology=split" {
 			ofSplit++
@@ -218,7 +219,7 @@ func TestSuspectsUnderBadConditions(t *testing.T) {
 	if diff := cmp.Diff(map[string]string{"shards": "unequal server threads", "processes": "undersized"}, remarks); diff != "" {
 		t.Errorf("remarks (-want +got):\n%s", diff)
 	}
-	if open := changesWith(r, suspect.Open); ofSplit != 3 || !slices.Equal(open, []string{"topology=split"}) {
+	if open := changesWith(r, contrast.Unclear); ofSplit != 3 || !slices.Equal(open, []string{"topology=split"}) {
 		t.Errorf("%v are open, and the invalid one had %d trials, want 3", open, ofSplit)
 	}
 }
@@ -227,8 +228,8 @@ func TestSuspectsEndWithoutAValidCase(t *testing.T) {
 	l := laboratory{edit: func(_ *workload.PlannedCase, r *runrecord.Record) {
 		r.Invalidate(finding.CodeUndersized.Reason("planted"))
 	}}
-	if r := l.open(t, 4).run(time.Hour); r.Base.Invalid != 3 || len(r.With(suspect.Open)) != len(r.Rows) {
-		t.Errorf("the case had %d trials, want 3; %d of %d suspects are open", r.Base.Invalid, len(r.With(suspect.Open)), len(r.Rows))
+	if r := l.open(t, 4).run(time.Hour); r.Base.Invalid != 3 || len(r.With(contrast.Unclear)) != len(r.Rows) {
+		t.Errorf("the case had %d trials, want 3; %d of %d suspects are open", r.Base.Invalid, len(r.With(contrast.Unclear)), len(r.Rows))
 	}
 }
 
@@ -243,7 +244,7 @@ func TestEqualSuspectsAreNoLevers(t *testing.T) {
 			for seed := range uint64(investigations) {
 				l := world
 				l.open(t, seed)
-				if r := l.run(l.arm.Grid.Investigation.Budget); len(r.With(suspect.Lever)) > 0 {
+				if r := l.run(l.arm.Grid.Investigation.Budget); len(r.With(contrast.Better)) > 0 {
 					fooled++
 				}
 			}

@@ -143,23 +143,23 @@ func anomalyCounts(s *rank.Server) string {
 
 // whoKeeps returns "p99 < 5ms is kept by a and b; broken by c (...)", or "" if no server was held to the limit.
 func whoKeeps(r *rank.Ranking, limit string) string {
-	names := map[evidence.Answer][]string{}
+	names := map[evidence.Outcome][]string{}
 	for i := range r.Servers {
 		for _, l := range r.Servers[i].Limits {
 			if l.Limit == limit {
-				names[l.Answer] = append(names[l.Answer], r.Servers[i].Name+phrase.Either(l.Answer == evidence.Good, "", " ("+l.Shown+")"))
+				names[l.Answer] = append(names[l.Answer], r.Servers[i].Name+phrase.Either(l.Answer == evidence.Pass, "", " ("+l.Shown+")"))
 			}
 		}
 	}
 	var parts []string
-	add := func(answer evidence.Answer, words string) {
+	add := func(answer evidence.Outcome, words string) {
 		if len(names[answer]) > 0 {
 			parts = append(parts, words+phrase.List(names[answer]))
 		}
 	}
-	add(evidence.Good, "kept by ")
-	add(evidence.Bad, "broken by ")
-	add(evidence.NoAnswer, "not judged for ")
+	add(evidence.Pass, "kept by ")
+	add(evidence.Fail, "broken by ")
+	add(evidence.CannotJudge, "not judged for ")
 	return phrase.Either(len(parts) > 0, limit+" is "+strings.Join(parts, "; "), "")
 }
 

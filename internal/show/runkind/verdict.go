@@ -40,9 +40,9 @@ func (v Verdict) AddLimits(p *display.Page) {
 		switch {
 		case l.Moot:
 			p.Line("limit", "%s", l)
-		case l.Answer == evidence.Good:
+		case l.Answer == evidence.Pass:
 			p.Toned(display.Good, "limit", "%s", l)
-		case l.Answer == evidence.Bad:
+		case l.Answer == evidence.Fail:
 			p.Toned(display.Bad, "LIMIT", "%s", l)
 		default:
 			p.Toned(display.Doubtful, "limit", "%s", l)

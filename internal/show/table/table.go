@@ -13,7 +13,6 @@ import (
 	"felix/internal/judge/stat"
 	"felix/internal/judge/unvaried"
 	"felix/internal/show/display"
-	"felix/internal/show/effects"
 	"felix/internal/small/phrase"
 )
 
@@ -54,11 +53,11 @@ func (t Table) writeCases(p *display.Document) {
 
 	differing := bycase.Names(t.Names).Unvaried(t.Cases)
 	figures := effect.Of(t.Cases, t.Names)
-	for _, line := range effects.Headlines(figures) {
+	for _, line := range EffectsHeadlines(figures) {
 		p.Paragraph("", line)
 	}
 	t.writeConclusion(p, caveats, differing)
-	effects.Write(figures, p)
+	WriteEffects(figures, p)
 	for _, s := range sections(t.Cases) {
 		s.nameFactors = nameFactors
 		s.commonCaveats = caveats

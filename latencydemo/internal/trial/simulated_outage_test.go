@@ -57,12 +57,12 @@ func TestLongRunGoesOnAfterEachOutage(t *testing.T) {
 					ByClock, Lengths            []int
 					Lasted, Lines, Stored, Exit int
 					Lost, InDoubt               int64
-					Limits                      [2]evidence.Answer
+					Limits                      [2]evidence.Outcome
 					Fault, KnowsRecovery        bool
 				}
 				got := result{
 					Reasons: r.ReasonKinds(), Lasted: wholeSeconds(r.Rates.WindowNs), Lines: len(l.matching(`^(outage) at`)), Exit: v.ExitCode(),
-					Limits: [2]evidence.Answer{v.Limits[0].Answer, v.Limits[1].Answer}, Stored: optional.OrZero(l.stored(t).Outages).Count,
+					Limits: [2]evidence.Outcome{v.Limits[0].Answer, v.Limits[1].Answer}, Stored: optional.OrZero(l.stored(t).Outages).Count,
 					Fault: r.HasFault(), KnowsRecovery: runrecord.WorstRecovery.Value(r) <= float64(runrecord.RecoveryMargin),
 				}
 				for _, o := range r.Outages.First {
@@ -72,7 +72,7 @@ func TestLongRunGoesOnAfterEachOutage(t *testing.T) {
 				want := result{
 					Reasons: []string{"outage"}, ByClock: []int{10, 35}, Lengths: []int{8, 8}, Lasted: 60, Lines: 4, Stored: 2, Exit: 1,
 					Lost: r.Counts.Lost, InDoubt: runrecord.OfAllCauses(r.Counts.Failed),
-					Limits: [2]evidence.Answer{evidence.Good, evidence.Bad}, Fault: true, KnowsRecovery: c.Uneven(),
+					Limits: [2]evidence.Outcome{evidence.Pass, evidence.Fail}, Fault: true, KnowsRecovery: c.Uneven(),
 				}
 				if diff := cmp.Diff(want, got); diff != "" {
 					t.Errorf("reasons %q, steps %+v, outages %+v (-want +got):\n%s", r.Reasons, r.Steps, r.Outages, diff)

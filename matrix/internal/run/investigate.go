@@ -11,14 +11,15 @@ import (
 	"felix/internal/cli"
 	"felix/internal/judge/absolute"
 	"felix/internal/judge/bycase"
-	"felix/internal/judge/suspect"
+	"felix/internal/judge/contrast"
+	"felix/internal/judge/effect"
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
 	"felix/internal/record/store"
 	"felix/internal/session"
 	"felix/internal/session/design"
 	"felix/internal/show/display"
-	"felix/internal/show/suspects"
+	"felix/internal/show/table"
 	"felix/internal/small/phrase"
 	"felix/matrix/internal/cmd"
 )
@@ -82,7 +83,7 @@ func (v investigation) writePlan(w io.Writer) {
 	fmt.Fprintf(w, "suspects   %d, each in up to %d trials beside the case\n", len(g.Investigation.Suspects), *v.session.Stored.Trials)
 	if v.opts.DryRun {
 		for _, s := range g.Investigation.Suspects {
-			fmt.Fprint(w, display.Fit(fmt.Sprintf("  %-18s  %s\n", s.Name, suspects.Change(s))))
+			fmt.Fprint(w, display.Fit(fmt.Sprintf("  %-18s  %s\n", s.Name, table.SuspectChange(s))))
 		}
 	}
 	if v.budget > 0 {
@@ -108,12 +109,12 @@ func (v investigation) run() (*absolute.RunVerdict, error) {
 	if err := errors.Join(runErr, s.End()); err != nil {
 		return nil, s.WithDiskHint(err)
 	}
-	result := suspect.Judge(v.grid, bycase.Group(session.RecordsOf(s.Done)))
+	result := effect.Investigate(v.grid, bycase.Group(session.RecordsOf(s.Done)))
 	if s.Stop.Hard.Err() == nil {
-		fmt.Fprint(v.Stdout, suspects.Text(result))
+		fmt.Fprint(v.Stdout, table.SuspectsText(result))
 	}
 	v.Logf("%s recorded; session %s in %s", phrase.Count(len(s.Done), "trial"), s.Stored.SessionID, s.Stored.Dir)
-	if len(result.With(suspect.Open)) > 0 && (v.outOfTime || v.stopRequested()) {
+	if len(result.With(contrast.Unclear)) > 0 && (v.outOfTime || v.stopRequested()) {
 		v.Log(s.ResumeHint())
 	}
 	return v.judgeRun(v.trialsToJudge()), nil
@@ -127,7 +128,7 @@ func (v investigation) trialsToJudge() (run absolute.Run) {
 		switch {
 		case d.Case == 0 && d.Record.Valid:
 			run.Trials = append(run.Trials, d.Record)
-		case !suspect.TooBrief(d.Record):
+		case !effect.TooBrief(d.Record):
 			run.Spare = append(run.Spare, d.Record)
 		}
 	}
@@ -174,7 +175,7 @@ func (v investigation) addCase(c workload.PlannedCase) bool {
 }
 
 func (v investigation) showTrial(d session.Done) {
-	result, tooBrief := describeResult(d.Record), suspect.TooBrief(d.Record)
+	result, tooBrief := describeResult(d.Record), effect.TooBrief(d.Record)
 	if tooBrief {
 		result = "too brief for its buffers"
 	}

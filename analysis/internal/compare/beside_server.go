@@ -1,4 +1,4 @@
-package beside
+package compare
 
 import (
 	"cmp"
@@ -86,8 +86,8 @@ func (s Server) String() string {
 	return strings.Join(slices.Concat(strings.Fields(cmp.Or(s.Build.name, "an unknown build")), s.Set), " ")
 }
 
-// Break says why the ratios to two bases cannot be compared.
-func Break(from, to Server) string {
+// WhyApart says why the ratios to two bases cannot be compared.
+func WhyApart(from, to Server) string {
 	if !from.Known() || !to.Known() {
 		return "a session does not tell which build its base is"
 	}

@@ -1,4 +1,4 @@
-package suspects_test
+package table_test
 
 import (
 	"testing"
@@ -6,15 +6,15 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/judge/bycase"
-	"felix/internal/judge/suspect"
+	"felix/internal/judge/effect"
 	"felix/internal/plan/grid"
 	"felix/internal/record/runrecord"
-	"felix/internal/show/suspects"
+	"felix/internal/show/table"
 	"felix/internal/testkit/casetest"
 	_ "felix/internal/testkit/hermetic"
 )
 
-const file = `why: w
+const investigation = `why: w
 sizes: {duration: 500ms}
 blocks: [{base: {payload: 4096, batch: 64, transport.gso: "off"}}]
 investigation:
@@ -26,9 +26,9 @@ investigation:
 `
 
 // judged gives each cell the rate in MB/s in so many rounds. With shards, the broker takes a second thread.
-func judged(t *testing.T, rounds int, rates ...float64) *suspect.Result {
+func judged(t *testing.T, rounds int, rates ...float64) *effect.Investigation {
 	t.Helper()
-	g, err := grid.Parse("g.yml", []byte(file))
+	g, err := grid.Parse("g.yml", []byte(investigation))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,7 +40,7 @@ func judged(t *testing.T, rounds int, rates ...float64) *suspect.Result {
 			records = append(records, r)
 		}
 	}
-	return suspect.Judge(g, bycase.Group(records))
+	return effect.Investigate(g, bycase.Group(records))
 }
 
 func TestText(t *testing.T) {
@@ -61,20 +61,20 @@ also        broker.core_shards=2: unequal server threads: 1 for the case; 2 for 
 not tested  this case or its server does not let us vary acks
 not tested  quic-go has no setting for pacing
 `
-	if diff := cmp.Diff(want, suspects.Text(judged(t, 6, 100, 200, 80, 105, 250))); diff != "" {
+	if diff := cmp.Diff(want, table.SuspectsText(judged(t, 6, 100, 200, 80, 105, 250))); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 }
 
 func TestHeadline(t *testing.T) {
-	for want, r := range map[string]*suspect.Result{
+	for want, r := range map[string]*effect.Investigation{
 		"no answer: the case was not measured":                                                                       judged(t, 0),
 		"no lever: none of 3 suspects gains 10 %":                                                                    judged(t, 5, 100, 100, 100, 109),
 		"no lever so far: of 3 suspects, 0 cannot gain 10 %, and 3 are open":                                         judged(t, 4, 100, 100, 100, 100),
 		"no lever so far: of 3 suspects, 2 cannot gain 10 %, and 1 is open":                                          judged(t, 5, 100, 200, 100, 100),
 		"lever: with broker.core_shards=2, the rate is 50.0 % higher [50.0, 50.0], n=5, with unequal server threads": judged(t, 6, 100, 120, 150, 100),
 	} {
-		if got := suspects.Headline(r); got != want {
+		if got := table.SuspectsHeadline(r); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}

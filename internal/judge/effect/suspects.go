@@ -1,8 +1,4 @@
-// Package suspect judges the suspects of an investigation: which change makes a case faster, and which are ruled out.
-//
-// A suspect is compared with the unchanged case in the rounds that have a trial of both. The rounds that have first made it look
-// like a lever only select it. Whether it is one, and how large, is decided by the later rounds alone.
-package suspect
+package effect
 
 import (
 	"cmp"
@@ -11,7 +7,6 @@ import (
 
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/effect"
 	"felix/internal/judge/estimate"
 	"felix/internal/judge/unvaried"
 	"felix/internal/plan/grid"
@@ -24,21 +19,14 @@ import (
 // LeastGain is the ratio by which a lever makes a case faster.
 const LeastGain = 1.1
 
-// Verdict is what the trials say of a suspect.
-type Verdict string
-
-const (
-	Lever    Verdict = "lever"     // fresh trials show a gain, and put it at LeastGain or more
-	RuledOut Verdict = "ruled out" // the interval leaves no room for LeastGain
-	Open     Verdict = "open"
-)
-
-// Row is one suspect with its verdict.
-type Row struct {
+// Suspect is one change with what the trials say of it.
+type Suspect struct {
 	grid.Suspect
 	// Against compares it with the unchanged case: a lever in its fresh rounds, and any other in all.
-	Against  estimate.Comparison
-	Verdict  Verdict
+	Against estimate.Comparison
+	// Gains is Better for a lever, whose fresh trials show a gain and put it at LeastGain or more. It is Same if the interval
+	// leaves no room for LeastGain, which rules the suspect out, and otherwise Unclear.
+	Gains    contrast.Finding
 	Unvaried unvaried.Differences // what has changed with it, unasked
 	Obstacle string               // why none of its trials is valid, or ""
 }
@@ -50,11 +38,14 @@ type Together struct {
 	Against estimate.Comparison
 }
 
-// Result is the state of an investigation.
-type Result struct {
+// Investigation says which change makes a case faster, and which are ruled out.
+//
+// A suspect is compared with the unchanged case in the rounds that have a trial of both. The rounds that have first made it look
+// like a lever only select it. Whether it is one, and how large, is decided by the later rounds alone.
+type Investigation struct {
 	Grid     *grid.Grid
 	Base     *bycase.MeasuredCase // nil before its first trial
-	Rows     []Row                // by gain, the largest first
+	Rows     []Suspect            // by gain, the largest first
 	Together *Together            // nil without a lever
 
 	Relay      *bycase.MeasuredCase // nil before its first trial
@@ -74,14 +65,14 @@ func gainOf(c estimate.Comparison, ratio float64) float64 {
 	return 1 / ratio
 }
 
-// Judge judges the trials of g, which must have an Investigation.
-func Judge(g *grid.Grid, cases []bycase.MeasuredCase) *Result {
-	r := &Result{Grid: g, Base: caseOf(cases, &g.Cells[0])}
+// Investigate judges the trials of g, which must have an Investigation.
+func Investigate(g *grid.Grid, cases []bycase.MeasuredCase) *Investigation {
+	r := &Investigation{Grid: g, Base: caseOf(cases, &g.Cells[0])}
 	inv := g.Investigation
 	for _, s := range inv.Suspects {
 		r.Rows = append(r.Rows, r.rowOf(s, caseOf(cases, &g.Cells[s.Cell])))
 	}
-	slices.SortStableFunc(r.Rows, func(a, b Row) int { return cmp.Compare(Gain(b.Against), Gain(a.Against)) })
+	slices.SortStableFunc(r.Rows, func(a, b Suspect) int { return cmp.Compare(Gain(b.Against), Gain(a.Against)) })
 	r.addTogether(cases)
 	if inv.Relay > 0 && r.Base != nil {
 		if r.Relay = caseOf(cases, &g.Cells[inv.Relay]); r.Relay != nil {
@@ -91,9 +82,9 @@ func Judge(g *grid.Grid, cases []bycase.MeasuredCase) *Result {
 	return r
 }
 
-// With returns the rows that have the verdict.
-func (r *Result) With(v Verdict) []Row {
-	return slices.DeleteFunc(slices.Clone(r.Rows), func(row Row) bool { return row.Verdict != v })
+// With returns the rows that have the finding.
+func (r *Investigation) With(f contrast.Finding) []Suspect {
+	return slices.DeleteFunc(slices.Clone(r.Rows), func(row Suspect) bool { return row.Gains != f })
 }
 
 // caseOf returns the trials of a cell, or nil. Those that left no record can form a case of their own.
@@ -107,28 +98,28 @@ func caseOf(cases []bycase.MeasuredCase, cell *workload.PlannedCase) (found *byc
 	return found
 }
 
-func (r *Result) rowOf(s grid.Suspect, head *bycase.MeasuredCase) Row {
+func (r *Investigation) rowOf(s grid.Suspect, head *bycase.MeasuredCase) Suspect {
 	logs := r.changes(head)
-	row := Row{Suspect: s, Against: r.compare(logs), Verdict: Open, Obstacle: Obstacle(head)}
+	row := Suspect{Suspect: s, Against: r.compare(logs), Gains: contrast.Unclear, Obstacle: Obstacle(head)}
 	if len(logs) == 0 {
 		return row
 	}
 	row.Unvaried = unvaried.Find(r.Base.Side("the case"), head.Side("the change"))
 	// The suspects share one risk of a false lever. Ruling one out has the usual risk, since it rests on that suspect alone.
-	risk := effect.RiskOfEffects / float64(len(r.Grid.Investigation.Suspects))
+	risk := RiskOfEffects / float64(len(r.Grid.Investigation.Suspects))
 	fresh := r.compare(r.afterSelection(logs)).AtRisk(risk)
 	mostGain := max(gainOf(row.Against, row.Against.Low), gainOf(row.Against, row.Against.High))
 	switch {
 	case fresh.Finding() == contrast.Better && Gain(fresh) >= LeastGain:
-		row.Against, row.Verdict = fresh, Lever
+		row.Against, row.Gains = fresh, contrast.Better
 	case row.Against.Enough && mostGain < LeastGain:
-		row.Verdict = RuledOut
+		row.Gains = contrast.Same
 	}
 	return row
 }
 
 // changes returns log(head/base) of the main figure in each round that has both.
-func (r *Result) changes(head *bycase.MeasuredCase) []float64 {
+func (r *Investigation) changes(head *bycase.MeasuredCase) []float64 {
 	if r.Base == nil || head == nil {
 		return nil
 	}
@@ -136,7 +127,7 @@ func (r *Result) changes(head *bycase.MeasuredCase) []float64 {
 	return pairs.Changes()
 }
 
-func (r *Result) compare(logs []float64) estimate.Comparison {
+func (r *Investigation) compare(logs []float64) estimate.Comparison {
 	if len(logs) == 0 {
 		return estimate.Unknown(estimate.Rounds)
 	}
@@ -146,7 +137,7 @@ func (r *Result) compare(logs []float64) estimate.Comparison {
 }
 
 // afterSelection returns the rounds after the first ones that have together shown LeastGain.
-func (r *Result) afterSelection(logs []float64) []float64 {
+func (r *Investigation) afterSelection(logs []float64) []float64 {
 	for n := 1; n < len(logs); n++ {
 		if Gain(r.compare(logs[:n])) >= LeastGain {
 			return logs[n:]
@@ -155,9 +146,9 @@ func (r *Result) afterSelection(logs []float64) []float64 {
 	return nil
 }
 
-func (r *Result) addTogether(cases []bycase.MeasuredCase) {
+func (r *Investigation) addTogether(cases []bycase.MeasuredCase) {
 	var levers []grid.Suspect
-	for _, row := range r.With(Lever) {
+	for _, row := range r.With(contrast.Better) {
 		levers = append(levers, row.Suspect)
 	}
 	cell, taken := r.Grid.Together(levers)
@@ -166,7 +157,7 @@ func (r *Result) addTogether(cases []bycase.MeasuredCase) {
 	}
 	r.Together = &Together{Case: cell, Levers: len(taken), Against: r.compare(r.changes(caseOf(cases, &cell)))}
 	index := r.Grid.CellOf(cell.Key())
-	if i := slices.IndexFunc(r.Rows, func(row Row) bool { return row.Cell == index }); i >= 0 {
+	if i := slices.IndexFunc(r.Rows, func(row Suspect) bool { return row.Cell == index }); i >= 0 {
 		r.Together.Against = r.Rows[i].Against
 	}
 }

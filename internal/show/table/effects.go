@@ -1,5 +1,4 @@
-// Package effects lays out what the factors of a grid do: a headline, a table and notes for each figure.
-package effects
+package table
 
 import (
 	"cmp"
@@ -16,11 +15,8 @@ import (
 	"felix/internal/small/phrase"
 )
 
-// maxListed is the number of levels without a known effect that a note lists.
-const maxListed = 12
-
-// Headlines names the largest clear effect on each figure that has one, as "fanout 1 -> 10: p50 x2.90 [2.50, 3.40] n=140".
-func Headlines(fs effect.Figures) (lines []string) {
+// EffectsHeadlines names the largest clear effect on each figure that has one, as "fanout 1 -> 10: p50 x2.90 [2.50, 3.40] n=140".
+func EffectsHeadlines(fs effect.Figures) (lines []string) {
 	for _, f := range fs {
 		e, ok := largestClear(&f)
 		if !ok {
@@ -38,8 +34,8 @@ func Headlines(fs effect.Figures) (lines []string) {
 	return lines
 }
 
-// Sentences is Headlines in words, for the title of a page that has the intervals in its tables.
-func Sentences(fs effect.Figures) (sentences []string) {
+// EffectsSentences is EffectsHeadlines in words, for the title of a page that has the intervals in its tables.
+func EffectsSentences(fs effect.Figures) (sentences []string) {
 	for _, f := range fs {
 		e, ok := largestClear(&f)
 		if !ok {
@@ -68,33 +64,33 @@ func largestClear(f *effect.Figure) (effect.Effect, bool) {
 	return slices.MaxFunc(candidates, func(a, b effect.Effect) int { return cmp.Compare(a.Size(), b.Size()) }), true
 }
 
-// Write writes the title, table and notes of each figure.
-func Write(fs effect.Figures, p *display.Document) {
+// WriteEffects writes the title, table and notes of each figure.
+func WriteEffects(fs effect.Figures, p *display.Document) {
 	const remarkWidth = 20 // the last column may wrap beyond this width
 	for i := range fs {
 		f := &fs[i]
-		t := Table(f)
+		t := Effects(f)
 		if p.Format == display.Text && !t.Fits(remarkWidth) { // long levels get a line of their own
 			t.Heads[0] = ""
 			for _, row := range t.Rows {
 				t.Captions, row[0] = append(t.Captions, row[0]), ""
 			}
 		}
-		p.Title(Title(f))
+		p.Title(EffectsTitle(f))
 		p.Table(t)
-		for _, note := range Notes(f) {
+		for _, note := range EffectsNotes(f) {
 			p.Paragraph("  ", note)
 		}
 	}
 }
 
-// Title says what Table shows.
-func Title(f *effect.Figure) string {
+// EffectsTitle says what Effects shows.
+func EffectsTitle(f *effect.Figure) string {
 	return "what each factor does to " + f.Label + ", pooled over the cases that differ only in it"
 }
 
-// Table has a row for each effect.
-func Table(f *effect.Figure) display.TextTable {
+// Effects has a row for each effect.
+func Effects(f *effect.Figure) display.TextTable {
 	t := display.TextTable{
 		Heads: []string{"factor", "ratio [95 %]", "cases", "n", "finding"},
 		Left:  []bool{true, true, false, false, true},
@@ -106,8 +102,8 @@ func Table(f *effect.Figure) display.TextTable {
 	return t
 }
 
-// Notes returns the lines below Table. They show the largest dependence between each two factors, and what is not known.
-func Notes(f *effect.Figure) (notes []string) {
+// EffectsNotes returns the lines below Effects. They show the largest dependence between each two factors, and what is not known.
+func EffectsNotes(f *effect.Figure) (notes []string) {
 	type example struct {
 		of         *effect.Effect
 		dependence *effect.Dependence
@@ -124,7 +120,7 @@ func Notes(f *effect.Figure) (notes []string) {
 		e, d := x.of, x.dependence
 		if factors := [2]string{min(e.Factor, d.Factor), max(e.Factor, d.Factor)}; !shown[factors] {
 			shown[factors] = true
-			notes = append(notes, fmt.Sprintf("%s: %s, but %s, n=%d each", step(e), at(d, 0), at(d, 1), d.Ratios[0].Pairs))
+			notes = append(notes, fmt.Sprintf("%s: %s, but %s, n=%d each", step(e), effectAt(d, 0), effectAt(d, 1), d.Ratios[0].Pairs))
 		}
 	}
 	if len(f.Unknown) > 0 {
@@ -172,8 +168,8 @@ func findingText(e *effect.Effect) string {
 	return finding + e.Unvaried.Suffix()
 }
 
-// at gives the effect at one of the two levels, as "x2.10 [1.90, 2.31] at payload=256".
-func at(d *effect.Dependence, level int) string {
+// effectAt gives the effect at one of the two levels, as "x2.10 [1.90, 2.31] at payload=256".
+func effectAt(d *effect.Dependence, level int) string {
 	return fmt.Sprintf("%s at %s=%s", ratioText(d.Ratios[level]), d.Factor, d.Levels[level])
 }
 

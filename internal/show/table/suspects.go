@@ -1,5 +1,4 @@
-// Package suspects words the result of an investigation, for the terminal and for the page.
-package suspects
+package table
 
 import (
 	"fmt"
@@ -7,8 +6,9 @@ import (
 	"strconv"
 	"strings"
 
+	"felix/internal/judge/contrast"
+	"felix/internal/judge/effect"
 	"felix/internal/judge/estimate"
-	"felix/internal/judge/suspect"
 	"felix/internal/plan/grid"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
@@ -16,43 +16,48 @@ import (
 	"felix/internal/small/phrase"
 )
 
-// Headline names the largest lever, or says that there is none.
-func Headline(r *suspect.Result) string {
-	if why := suspect.Obstacle(r.Base); why != "" {
+// SuspectsHeadline names the largest lever, or says that there is none.
+func SuspectsHeadline(r *effect.Investigation) string {
+	if why := effect.Obstacle(r.Base); why != "" {
 		return "no answer: the case has no valid trial: " + why
 	}
 	if r.Base == nil || r.Base.N == 0 {
 		return "no answer: the case was not measured"
 	}
-	if levers := r.With(suspect.Lever); len(levers) > 0 {
+	if levers := r.With(contrast.Better); len(levers) > 0 {
 		best := levers[0]
-		return fmt.Sprintf("lever: %s%s, %s%s", phrase.Either(best.Undoes, "", "with "), Change(best.Suspect), gainText(r, best.Against), best.Unvaried.Suffix())
+		return fmt.Sprintf("lever: %s%s, %s%s", phrase.Either(best.Undoes, "", "with "), SuspectChange(best.Suspect), gainText(r, best.Against), best.Unvaried.Suffix())
 	}
-	all, open := phrase.Count(len(r.Rows), "suspect"), len(r.With(suspect.Open))
+	all, open := phrase.Count(len(r.Rows), "suspect"), len(r.With(contrast.Unclear))
 	if open == 0 {
 		return fmt.Sprintf("no lever: none of %s gains %s", all, leastGain())
 	}
 	return fmt.Sprintf("no lever so far: of %s, %d cannot gain %s, and %s open", all, len(r.Rows)-open, leastGain(), phrase.Plural(open, "is", "are"))
 }
 
-func leastGain() string { return fmt.Sprintf("%.0f %%", 100*(suspect.LeastGain-1)) }
+func leastGain() string { return fmt.Sprintf("%.0f %%", 100*(effect.LeastGain-1)) }
 
-// Change says what a suspect changes.
-func Change(s grid.Suspect) string {
+// SuspectChange says what a suspect changes.
+func SuspectChange(s grid.Suspect) string {
 	return phrase.Either(s.Undoes, "without ", "") + strings.Join(s.Change, " ")
 }
 
-// Figure names what the ratios compare. The case must have a trial.
-func Figure(r *suspect.Result) string {
+// SuspectsFigure names what the ratios compare. The case must have a trial.
+func SuspectsFigure(r *effect.Investigation) string {
 	return phrase.Either(r.Base.MainIsRate, "rate", r.Base.Main.Metric.Info().PlainName)
 }
 
-func gainText(r *suspect.Result, c estimate.Comparison) string {
-	return fmt.Sprintf("the %s is %s, n=%d", Figure(r), c, c.Pairs)
+// SuspectVerdict words what the trials say of a suspect.
+func SuspectVerdict(s effect.Suspect) string {
+	return map[contrast.Finding]string{contrast.Better: "lever", contrast.Same: "ruled out", contrast.Unclear: "open"}[s.Gains]
 }
 
-// Table has a row for each suspect. With a positive width, a longer change goes on in further rows.
-func Table(r *suspect.Result, width int) display.TextTable {
+func gainText(r *effect.Investigation, c estimate.Comparison) string {
+	return fmt.Sprintf("the %s is %s, n=%d", SuspectsFigure(r), c, c.Pairs)
+}
+
+// Suspects has a row for each suspect. With a positive width, a longer change goes on in further rows.
+func Suspects(r *effect.Investigation, width int) display.TextTable {
 	t := display.TextTable{
 		Heads: []string{"suspect", "change", "ratio", "interval", "n", "verdict"},
 		Left:  []bool{true, true, false, true, false, true},
@@ -65,11 +70,11 @@ func Table(r *suspect.Result, width int) display.TextTable {
 		if c.Enough {
 			interval = fmt.Sprintf("[%.2f, %.2f]", c.Low, c.High)
 		}
-		change := []string{Change(row.Suspect)}
+		change := []string{SuspectChange(row.Suspect)}
 		if width > 0 {
 			change = display.Wrap(change[0], width, "")
 		}
-		t.Rows = append(t.Rows, []string{row.Name, change[0], ratio, interval, strconv.Itoa(c.Pairs), string(row.Verdict)})
+		t.Rows = append(t.Rows, []string{row.Name, change[0], ratio, interval, strconv.Itoa(c.Pairs), SuspectVerdict(row)})
 		for _, rest := range change[1:] {
 			t.Rows = append(t.Rows, []string{"", rest, "", "", "", ""})
 		}
@@ -77,8 +82,8 @@ func Table(r *suspect.Result, width int) display.TextTable {
 	return t
 }
 
-// Remarks are the lines below the table. The case must have a valid trial.
-func Remarks(r *suspect.Result) (remarks []display.Remark) {
+// SuspectsRemarks are the lines below the table. The case must have a valid trial.
+func SuspectsRemarks(r *effect.Investigation) (remarks []display.Remark) {
 	add := func(label, format string, args ...any) {
 		remarks = append(remarks, display.Remark{Label: label, Text: fmt.Sprintf(format, args...)})
 	}
@@ -88,19 +93,19 @@ func Remarks(r *suspect.Result) (remarks []display.Remark) {
 			gain = gainText(r, t.Against)
 		}
 		add("together", "with %s, %s", phrase.Count(t.Levers, "lever"), gain)
-		remarks = append(remarks, display.Remark{Text: command(r), Command: true})
+		remarks = append(remarks, display.Remark{Text: leversCommand(r), Command: true})
 	}
-	add("case", "%s: %s %s, n=%d", r.Base.Key, Figure(r), r.Base.Main, r.Base.Main.N)
+	add("case", "%s: %s %s, n=%d", r.Base.Key, SuspectsFigure(r), r.Base.Main, r.Base.Main.N)
 	if r.Relay != nil && optional.Finite(r.RelayShare.Share) {
 		of := phrase.Either(r.Base.MainIsRate, "the rate of a relay that only copies bytes", "half a round trip through a relay")
 		add("relay", "the case has %.0f %% of %s, n=%d", 100*r.RelayShare.Share, of, r.Relay.N)
 	}
 	for _, row := range r.Rows {
 		for _, sentence := range row.Unvaried.Sentences() {
-			add("also", "%s: %s", Change(row.Suspect), sentence)
+			add("also", "%s: %s", SuspectChange(row.Suspect), sentence)
 		}
 		if row.Obstacle != "" {
-			add("invalid", "%s: %s", Change(row.Suspect), row.Obstacle)
+			add("invalid", "%s: %s", SuspectChange(row.Suspect), row.Obstacle)
 		}
 	}
 	if r.Base.Noisy > 0 {
@@ -119,8 +124,8 @@ func Remarks(r *suspect.Result) (remarks []display.Remark) {
 	return remarks
 }
 
-// command returns the run with all levers, at its usual length.
-func command(r *suspect.Result) string {
+// leversCommand returns the run with all levers, at its usual length.
+func leversCommand(r *effect.Investigation) string {
 	c, inv := r.Together.Case, r.Grid.Investigation
 	if inv.Brief {
 		c.Sizes.Duration, c.Sizes.WarmupTime, c.Sizes.AllowUndersized = 0, 0, false
@@ -128,22 +133,22 @@ func command(r *suspect.Result) string {
 	return runrecord.Rerun(slices.Concat(c.Args(), inv.ServerArgs))
 }
 
-// Text returns all that an investigation ends with.
-func Text(r *suspect.Result) string {
+// SuspectsText returns all that an investigation ends with.
+func SuspectsText(r *effect.Investigation) string {
 	const (
 		labelWidth   = 12
 		otherColumns = 56
 		leastChange  = 20
 	)
 	var doc display.Document
-	doc.Paragraph("", Headline(r))
+	doc.Paragraph("", SuspectsHeadline(r))
 	if r.Base == nil || r.Base.N == 0 {
 		return doc.String()
 	}
 	doc.Blank()
-	doc.Table(Table(r, max(leastChange, display.Width()-otherColumns)))
+	doc.Table(Suspects(r, max(leastChange, display.Width()-otherColumns)))
 	doc.Blank()
-	for _, remark := range Remarks(r) {
+	for _, remark := range SuspectsRemarks(r) {
 		lines := display.WrapCommand(remark.Text, labelWidth)
 		if !remark.Command {
 			lines = display.Wrap(remark.Text, display.Width()-labelWidth, "")

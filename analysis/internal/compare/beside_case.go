@@ -1,7 +1,4 @@
-// Package beside reads a session of matrix ab as the ratios of a commit to the base that was measured beside it. The machine
-// cancels out of such a ratio, so sessions with a common base can be compared whenever they ran. The package says which sessions
-// have a common base, and which join two bases. It judges nothing.
-package beside
+package compare
 
 import (
 	"cmp"
@@ -19,30 +16,31 @@ import (
 	"felix/internal/record/store"
 )
 
-// Unit is that of a ratio to the base.
-const Unit = "x base"
+// UnitOfRatios is that of a ratio to the base.
+const UnitOfRatios = "x base"
 
 // placement is the factor that gives each role its processors. The same grid gets other ones on a larger machine.
 const placement = "cpus"
 
-// Case is a case that one session has measured in both arms.
-type Case struct {
+// Beside is a case that one session has measured in both arms. The machine cancels out of the ratio of a commit to the base that was
+// measured beside it, so sessions with a common base can be compared whenever they ran.
+type Beside struct {
 	ID         string // equal in the sessions whose base has run this case, on any machine
 	Session    *store.Session
 	Base, Head Arm
 }
 
-// Arm is one side of a Case.
+// Arm is one side of a Beside.
 type Arm struct {
 	*bycase.MeasuredCase
 	Server Server
 }
 
-// Fits reports whether an experiment has one head beside one base.
-func Fits(x *gate.Experiment) bool { return len(x.Arms) == 2 && x.Kind != gate.KindRank }
+// HasOneBase reports whether an experiment has one head beside one base.
+func HasOneBase(x *gate.Experiment) bool { return len(x.Arms) == 2 && x.Kind != gate.KindRank }
 
-// Cases returns the cases that both arms of a session have. The experiment must fit.
-func Cases(s *store.Session, x *gate.Experiment, cells []bycase.MeasuredCase) (cases []Case) {
+// CasesBeside returns the cases that both arms of a session have. The experiment must fit.
+func CasesBeside(s *store.Session, x *gate.Experiment, cells []bycase.MeasuredCase) (cases []Beside) {
 	id := func(c *bycase.MeasuredCase, without ...string) string {
 		return fmt.Sprintf("%q %q %q", c.Kind, casekey.ParseKey(c.Key).Without(without...), c.Perturbed)
 	}
@@ -59,7 +57,7 @@ func Cases(s *store.Session, x *gate.Experiment, cells []bycase.MeasuredCase) (c
 		if head.Arm != x.Arms[1].Name || base == nil {
 			continue
 		}
-		c := Case{ID: id(base, placement), Session: s, Base: Arm{base, serverOf(s, x, 0, base)}, Head: Arm{head, serverOf(s, x, 1, head)}}
+		c := Beside{ID: id(base, placement), Session: s, Base: Arm{base, serverOf(s, x, 0, base)}, Head: Arm{head, serverOf(s, x, 1, head)}}
 		if variants[c.ID] > 1 { // the grid compares placements
 			c.ID = id(base)
 		}
@@ -69,12 +67,12 @@ func Cases(s *store.Session, x *gate.Experiment, cells []bycase.MeasuredCase) (c
 }
 
 // Machine is equal for cases that ran on the same processors of the same machine.
-func (c *Case) Machine() string {
+func (c *Beside) Machine() string {
 	return cmp.Or(c.Base.Host, c.Head.Host) + " " + casekey.ParseKey(c.Base.Key).Level(placement)
 }
 
 // Ratio returns head/base in a metric.
-func (c *Case) Ratio(m runrecord.Metric) estimate.Comparison {
+func (c *Beside) Ratio(m runrecord.Metric) estimate.Comparison {
 	var pairs pairing.Values
 	if c.Base.Obstacles(unvaried.OtherOrigin, c.Head.MeasuredCase, m) == 0 {
 		pairs = bycase.PairsOf(c.Base.MeasuredCase, c.Head.MeasuredCase, m)
@@ -84,7 +82,7 @@ func (c *Case) Ratio(m runrecord.Metric) estimate.Comparison {
 
 // Figure returns Ratio in place of a median. Its N counts pairs. With joints, it is the ratio to the base from which they lead to
 // that of c, and a joint that lacks the metric counts as no change.
-func (c *Case) Figure(m runrecord.Metric, joints ...Link) bycase.Figure {
+func (c *Beside) Figure(m runrecord.Metric, joints ...Link) bycase.Figure {
 	e := c.Ratio(m)
 	f := bycase.Figure{
 		Metric: m, N: e.Pairs, Median: e.Ratio, Low: e.Low, High: e.High, Coverage: e.Coverage, Worst: math.NaN(), Spread: math.NaN(),
@@ -105,7 +103,7 @@ func (c *Case) Figure(m runrecord.Metric, joints ...Link) bycase.Figure {
 
 // Link is a case that leads from its base to its head, or back.
 type Link struct {
-	*Case
+	*Beside
 	Back bool
 }
 
@@ -124,14 +122,14 @@ func (l Link) ends() (from, to Server) {
 	return l.Base.Server, l.Head.Server
 }
 
-// Join returns the fewest links among the cases that lead from one server to another. It needs none if they are the same.
+// JoinBases returns the fewest links among the cases that lead from one server to another. It needs none if they are the same.
 // Of several sessions with the same two servers it takes the first that has enough pairs.
-func Join(from, to Server, cases []*Case) (links []Link, ok bool) {
+func JoinBases(from, to Server, cases []*Beside) (links []Link, ok bool) {
 	type way struct {
 		end   Server
 		links []Link
 	}
-	ways, used := []way{{end: from}}, map[*Case]bool{}
+	ways, used := []way{{end: from}}, map[*Beside]bool{}
 	for ; len(ways) > 0; ways = ways[1:] {
 		w := ways[0]
 		if w.end.Same(to) {

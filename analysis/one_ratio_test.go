@@ -173,7 +173,7 @@ func TestOneRatioHasOneVerdict(t *testing.T) {
 		seen[checkRounds(t, base, trials)] = true
 		seen[checkSessions(t, base, head, trials)] = true
 	}
-	if diff := cmp.Diff(map[contrast.Finding]bool{contrast.Worse: true, contrast.Better: true, contrast.Unclear: true}, seen); diff != "" {
+	if diff := cmp.Diff(map[contrast.Finding]bool{contrast.Worse: true, contrast.Better: true, contrast.Same: true, contrast.Unclear: true}, seen); diff != "" {
 		t.Errorf("the draws lack a finding: %s", diff)
 	}
 }
@@ -195,7 +195,7 @@ func checkRounds(t *testing.T, dir string, trials int) contrast.Finding {
 	switch {
 	case strings.Contains(answer, "stays"): // which a small change may do, whether it is significant or not
 		wantInFlat(t, "the answer", answer, fmt.Sprintf("stays within %.0f %%", math.Ceil(100*(max(asked.High, 1/asked.Low)-1))))
-	case asked.Finding == contrast.Unclear:
+	case !asked.Finding.Differs():
 		wantInFlat(t, "the answer", answer, "shows no significant change")
 	default:
 		wantInFlat(t, "the answer", answer, asked.word("rises"+by, "falls"+by))
@@ -224,7 +224,7 @@ func checkSessions(t *testing.T, base, head string, trials int) contrast.Finding
 	var want, got []string
 	_, page := reportOn(t, base, head)
 	for _, r := range rows {
-		want = append(want, fmt.Sprint(r.asChartLabel(), r.Finding != contrast.Unclear))
+		want = append(want, fmt.Sprint(r.asChartLabel(), r.Finding.Differs()))
 		wantInFlat(t, "the page", html.UnescapeString(page), r.asChartLabel())
 	}
 	for _, c := range explained.Cells {

@@ -8,6 +8,7 @@ import (
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/effect"
 	"felix/internal/judge/estimate"
+	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 )
 
@@ -148,7 +149,7 @@ func (r *Row) isMainInRounds() bool { return r.Main && r.Design == estimate.Roun
 func (c *Comparison) addPool(rows []*Row, pooled estimate.Comparison) {
 	first := rows[0]
 	p := Pool{Metric: first.Metric, Label: first.Label, Cases: len(rows), Change: pooled.Change, main: first.Main, everyCase: len(rows) == c.cases()}
-	p.Change.HigherIsBetter = first.Metric.HigherIsBetter()
+	p.Change.HigherIsBetter, p.Change.Margin = first.Metric.HigherIsBetter(), verdict.DefaultFailMargin
 	p.alike = !slices.ContainsFunc(rows, func(r *Row) bool { return pooled.Ratio < r.Low || pooled.Ratio > r.High })
 	c.Pools = append(c.Pools, p)
 }
@@ -196,7 +197,12 @@ func scopeOf(rows []*Row) scope {
 	return otherOfAllCases
 }
 
-func (r *Row) judged() bool { return r.Finding == contrast.Unclear || r.rank() == rankSignificant }
+func (r *Row) judged() bool { return r.showsNoChange() || r.Finding.Differs() }
+
+// showsNoChange reports whether the row is judged, and neither better nor worse.
+func (r *Row) showsNoChange() bool {
+	return r.Finding == contrast.Same || r.Finding == contrast.Unclear
+}
 
 // decide sets the interval for the risk, and the finding that follows from it.
 func (r *Row) decide(risk float64) {
@@ -207,7 +213,9 @@ func (r *Row) decide(risk float64) {
 // direction lets the interval decide.
 func (r *Row) direction() contrast.Finding {
 	c := r.Comparison.Change
-	c.HigherIsBetter = r.Metric.HigherIsBetter()
+	if c.HigherIsBetter = r.Metric.HigherIsBetter(); r.ofGate == nil {
+		c.Margin = verdict.DefaultFailMargin
+	}
 	return c.Finding()
 }
 

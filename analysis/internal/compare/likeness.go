@@ -35,7 +35,7 @@ func (c *Comparison) likeness() string {
 		}
 	}
 	text := fmt.Sprintf("%s and %s are equal within %s", base, head, cmp.Or(strings.Join(bounds, ", other figures within "), "0.0 %"))
-	if judged := c.count(contrast.Unclear); judged < len(c.Rows) {
+	if judged := c.countRows((*Row).showsNoChange); judged < len(c.Rows) {
 		text += fmt.Sprintf(" in the %d of %d figures that can be judged", judged, len(c.Rows))
 	}
 	if c.countRows(func(r *Row) bool { return r.Main && r.Head.Slow != r.Base.Slow }) > 0 { // the intervals are about typical trials
@@ -58,7 +58,7 @@ func (c *Comparison) largestPossible(main bool, direction contrast.Finding) (row
 	for i := range c.Rows {
 		r := &c.Rows[i]
 		end := r.end(direction)
-		if r.Finding == contrast.Unclear && r.Main == main && end.Size() > change.Size() {
+		if r.showsNoChange() && r.Main == main && end.Size() > change.Size() {
 			row, change = r, end
 		}
 	}

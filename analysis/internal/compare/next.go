@@ -80,15 +80,11 @@ func (c *Comparison) openRows() (open []*Row) {
 // isOpen reports whether the row leaves room for a change that matters: one that a gate would fail in a main metric, and a large one
 // in any other.
 func (r *Row) isOpen() bool {
-	matters := tooLargeToMiss
-	if r.Main {
-		matters = contrast.By(1 + verdict.DefaultFailMargin)
-	}
 	switch {
 	case r.Counted || r.ofGate != nil && gate.IsSettled(r.ofGate):
 		return false
-	case r.Finding == contrast.Unclear:
-		return r.Reach() >= matters.Size()
+	case r.showsNoChange():
+		return !r.IsNarrow() || r.Main && !r.IsWithin(verdict.DefaultFailMargin)
 	case r.Finding == NotJudged: // pairs have one host and one bench, and may find a quieter moment
 		obscured := r.Base.Figure.Obscured || r.Head.Figure.Obscured
 		const mended = unvaried.OtherHost | unvaried.Imposed | unvaried.OtherMeasuring

@@ -56,7 +56,7 @@ func (c *Comparison) Conclusion() string {
 		return faults
 	}
 	base, head := c.Names()
-	difference, unclear, figures := c.difference(), c.count(contrast.Unclear), len(c.Rows)
+	difference, unclear, figures := c.difference(), c.countRows((*Row).showsNoChange), len(c.Rows)
 	switch {
 	case difference != "":
 		return difference + c.marginSuffix()

@@ -21,7 +21,7 @@ const (
 
 // briefScreen has what has changed or cannot be judged, and two lines for all other figures.
 func (c *Comparison) briefScreen() display.Screen {
-	telling := c.rowsThat(func(r *Row) bool { return r.Finding != contrast.Unclear && !r.lacksBaseline() })
+	telling := c.rowsThat(func(r *Row) bool { return !r.showsNoChange() && !r.lacksBaseline() })
 	rows, where := mostTelling(telling), c.Where()
 	doubts := c.doubtRemarks(slices.Concat(rows, c.rowsThat(func(r *Row) bool { return r.Main })), briefCases)
 	var more []string
@@ -74,7 +74,7 @@ func (c *Comparison) pooledBeyond(rows []*Row) (sentences []string) {
 
 // narrowRemark says within what the sides agree in the figures whose intervals are narrow.
 func (c *Comparison) narrowRemark() []display.Remark {
-	rows := c.rowsThat(func(r *Row) bool { return r.Finding == contrast.Unclear && r.IsNarrow() })
+	rows := c.rowsThat(func(r *Row) bool { return r.showsNoChange() && r.IsNarrow() })
 	if len(rows) == 0 {
 		return nil
 	}
@@ -97,7 +97,7 @@ func (c *Comparison) narrowRemark() []display.Remark {
 
 // unclearRemark says how much worse the other figures without a finding can be, and names those whose bound says nothing.
 func (c *Comparison) unclearRemark() []display.Remark {
-	rows := c.rowsThat(func(r *Row) bool { return r.Finding == contrast.Unclear && !r.IsNarrow() })
+	rows := c.rowsThat(func(r *Row) bool { return r.showsNoChange() && !r.IsNarrow() })
 	if len(rows) == 0 {
 		return nil
 	}

@@ -167,7 +167,7 @@ func (r *Row) setFinding(whyNotJudged string) {
 func (r *Row) Change() contrast.Change {
 	c := r.Comparison.Change
 	c.Base, c.Head, c.Unit = r.Base.median, r.Head.median, phrase.Either(r.ofRatios, r.unit(), r.Metric.UnitForPeople())
-	c.HigherIsBetter, c.Significant = r.Metric.HigherIsBetter(), r.Finding == contrast.Worse || r.Finding == contrast.Better
+	c.HigherIsBetter, c.Significant = r.Metric.HigherIsBetter(), r.Finding.Differs()
 	return c
 }
 
@@ -181,7 +181,7 @@ func (r *Row) P() float64 {
 
 // FindingText words the finding for a reader.
 func (r *Row) FindingText() string {
-	if r.Finding == contrast.Unclear {
+	if r.showsNoChange() {
 		return r.Change().FindingText()
 	}
 	return string(r.Finding)
@@ -261,7 +261,7 @@ func (r *Row) rank() findingRank {
 	switch r.Finding {
 	case contrast.Worse, contrast.Better:
 		return rankSignificant
-	case contrast.Unclear, Few:
+	case contrast.Same, contrast.Unclear, Few:
 		return rankInconclusive
 	case NotJudged:
 		return rankNotJudged

@@ -89,7 +89,7 @@ func TestGateExitCodes(t *testing.T) {
 		{"no common metric", 0, headOnly(func(r *runrecord.Record) { r.Latency.EndToEnd = nil }), nil, 2, "p50: only base measured it"},
 		{"a renamed cell", 0, headOnly(func(r *runrecord.Record) { r.Case.Key += " new=1" }), nil, 2, "different cases"},
 		{"two hosts", 0, headOnly(func(r *runrecord.Record) { r.Host.Fingerprint = "i" }), nil, 2, "different hosts"},
-		{"a -race build", 0, headOnly(func(r *runrecord.Record) { r.Build.Race = true }), nil, 2, "-race"},
+		{"a -race build", 0, headOnly(func(r *runrecord.Record) { r.Build.Race = true }), nil, 2, "race (8 trials)"},
 		{"a build by a profile", 0, headOnly(func(r *runrecord.Record) { r.Build.PGO = true }), nil, 0, "compiled with PGO"},
 		{"a record of another session", 0, headOnly(func(r *runrecord.Record) { r.SessionID = ptr("other") }), nil, 2, "records of other sessions left out"},
 		{"a gate that cannot fail", 0, nil, []string{"--gate", "short.yml"}, 2, "too few pairs to find a regression"},

@@ -211,8 +211,8 @@ func writeJUnit(w io.Writer, result gate.Result) error {
 		suite.onInconclusive = r.Inconclusive
 		suite.addVerdict(result)
 		for _, pair := range r.Comparisons {
-			for i := range pair.Metrics {
-				metric := &pair.Metrics[i].Result
+			for i := range pair.Verdict.Metrics {
+				metric := &pair.Verdict.Metrics[i]
 				class := fmt.Sprintf("%s against %s: %s", pair.B, pair.A, metric.Case)
 				suite.addMetric(class, metric)
 			}

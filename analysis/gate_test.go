@@ -246,7 +246,7 @@ func TestGateOfArms(t *testing.T) {
 		}
 		outputs[format] = stdout.String()
 	}
-	for _, want := range []string{"FAIL: an arm is worse than before after 10 rounds of before, fix, reverted", "before -> fix", "before -> reverted", "alike", "better"} {
+	for _, want := range []string{"FAIL: an arm is worse than before after 10 rounds of before, fix, reverted", "before -> fix", "before -> reverted", "same", "better"} {
 		if !strings.Contains(outputs["text"], want) || !strings.Contains(outputs["md"], want) {
 			t.Errorf("no %q in\n%s\n%s", want, outputs["text"], outputs["md"])
 		}

@@ -13,7 +13,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"felix/internal/judge/contrast"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
@@ -66,18 +65,18 @@ func TestPairsHaveOneInterval(t *testing.T) {
 			t.Fatal(err, &stderr)
 		}
 		m, slow := v.Metrics[slices.IndexFunc(v.Metrics, func(m verdict.MetricResult) bool { return m.Metric == runrecord.P50 })], v.Modes[0]
-		want := exportedRatio{Metric: m.Metric, Finding: m.Finding, Ratio: float64(m.Ratio), Low: float64(m.Low), High: float64(m.High)}
+		want := exportedRatio{Metric: m.Metric, Finding: m.Finding(), Ratio: m.Ratio, Low: m.Low, High: m.High}
 		change := want.asChange()
-		seen[string(m.Finding)] = true
+		seen[string(m.Finding())] = true
 
-		if m.Outcome == verdict.Fail && want.Low < 1+m.FailMargin-1e-3 && !within || m.Outcome == verdict.Pass && want.High > 1+m.PassMargin+1e-3 && !within {
+		if m.Outcome == verdict.Fail && want.Low < 1+m.FailMargin-1e-3 || m.Outcome == verdict.Pass && want.High > 1+m.PassMargin+1e-3 {
 			t.Errorf("the interval contradicts the outcome %s: %s", m.Outcome, &m)
 		}
 		row := fmt.Sprintf("%s %s %d", change.Percent(), change.Interval(), pairs)
 		for _, flags := range [][]string{{"-v"}, {"--format", "md"}} {
 			text := plainOutput(t, append([]string{"gate", dir}, flags...)...)
 			wantInFlat(t, "the verdict", text, row, fmt.Sprintf("base %d, head %d of %d trials", slow.Base, slow.Head, pairs))
-			if m.Finding != contrast.Unclear || within {
+			if m.Finding().Differs() || within {
 				wantInFlat(t, "the verdict", text, " is "+change.String())
 			}
 			for _, sentence := range figures(`p50 (?:of head )?is (# % \w+ \[[^\]]*\])`).FindAllStringSubmatch(text, -1) {
@@ -88,10 +87,6 @@ func TestPairsHaveOneInterval(t *testing.T) {
 		}
 		wantInFlat(t, "the page", plainOutput(t, "report", dir), change.Span())
 
-		if within { // whose finding has a correction that its interval lacks
-			wantInFlat(t, "the comparison", plainOutput(t, "compare", "-v", "--by", "arm", dir), row)
-			continue
-		}
 		rows, _ := agreedP50(t, strconv.Itoa(pairs), dir, "--by", "arm")
 		got := rows[0]
 		got.Key, got.Coverage, got.P = "", 0, 0

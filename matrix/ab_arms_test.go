@@ -32,7 +32,7 @@ func TestABArms(t *testing.T) {
 		says      []string // on stdout, or of an error on stderr
 	}{
 		{"a fix that helps", "head:fast", fixed, 0, []string{
-			"PASS after 10 rounds of before, fix, reverted", "fix against before: ", "better: payload=", "before -> fix", "fix -> reverted", "alike", "worse",
+			"PASS after 10 rounds of before, fix, reverted", "fix against before: ", "better: payload=", "before -> fix", "fix -> reverted", "same", "worse",
 		}},
 		{"a fix that hurts", "head:slow", fixed, 1, []string{"FAIL: an arm is worse than before", "fix against before"}},
 		{"other sizes, but no difference", "none", arms("before:", "short:total=500", "traced:trace_every=1"), 0, []string{"PASS", "before -> short", "short -> traced"}},

@@ -144,8 +144,8 @@ func (h *history) check(t *testing.T, p plantation, target, name string) {
 	if i < 0 {
 		t.Fatalf("matrix ab has no figures: %q", ends.Reasons)
 	}
-	ofSweep, ofAB := float64(course.Total().Result.Ratio-1), float64(ends.Metrics[i].Ratio-1)
-	fmt.Printf("%-6s total %+.1f %%; matrix ab reads %+.1f %% (n=%d)\n", h.name, 100*ofSweep, 100*ofAB, ends.Metrics[i].N)
+	ofSweep, ofAB := course.Total().Result.Ratio-1, ends.Metrics[i].Ratio-1
+	fmt.Printf("%-6s total %+.1f %%; matrix ab reads %+.1f %% (n=%d)\n", h.name, 100*ofSweep, 100*ofAB, ends.Metrics[i].Pairs)
 	if math.Abs(ofSweep/ofAB-1) > 0.25 {
 		t.Error("the totals differ by more than a quarter")
 	}

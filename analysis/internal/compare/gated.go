@@ -47,9 +47,6 @@ func (g *Gate) between(base, head string) *gateTests {
 		for _, pair := range r.Comparisons {
 			if pair.A == base && pair.B == head {
 				v = pair.Verdict
-				for _, m := range pair.Metrics {
-					v.Metrics = append(v.Metrics, m.Result)
-				}
 			}
 		}
 	}
@@ -73,7 +70,7 @@ func (r *Row) takeFromGate(g *gateTests) {
 	if r.ofGate = g.figure(r.Key, r.Metric); r.ofGate == nil {
 		return
 	}
-	r.Comparison = r.ofGate.Comparison()
+	r.Comparison = r.ofGate.Comparison
 	base, head := &r.Base, &r.Head
 	if g.reversed {
 		r.Comparison, base, head = r.Swapped(), head, base

@@ -67,7 +67,7 @@ func addServersVerdict(p *Page, t gate.TwoArms) {
 
 // largestLeadFirst orders significant differences before the others, and each group by size.
 func largestLeadFirst(a, b verdict.MetricResult) int {
-	switch first, second := a.Change(), b.Change(); {
+	switch first, second := a.Change, b.Change; {
 	case first.Significant == second.Significant:
 		return cmp.Compare(second.Size(), first.Size())
 	case first.Significant:

@@ -345,7 +345,7 @@ func failedThenLargestFirst(a, b verdict.MetricResult) int {
 	case bFailed && !aFailed:
 		return 1
 	}
-	return cmp.Compare(b.Change().Size(), a.Change().Size())
+	return cmp.Compare(b.Size(), a.Size())
 }
 
 // gateFigures formats those of the first maxFigures metrics that have an interval as headline numbers.
@@ -358,8 +358,8 @@ func gateFigures(metrics []verdict.MetricResult, names verdicts.CaseNames) []Fig
 		figures = append(figures, Figure{
 			What:     m.Metric.Info().PlainName,
 			Case:     names.Of(m.Case),
-			Value:    m.Change().Words(),
-			Interval: fmt.Sprintf("interval %s, n=%d pairs", m.Change().Span(), m.N),
+			Value:    m.Words(),
+			Interval: fmt.Sprintf("interval %s, n=%d pairs", m.Span(), m.Pairs),
 			Tone:     toneOf(m.BeyondMargin()),
 		})
 	}

@@ -47,10 +47,10 @@ func (s *Session) sweepPictures() ([]chart.Picture, error) {
 		}
 		for _, p := range course.Points {
 			const titleWidth = 44
-			change := p.Result.Change()
-			change.Significant = p.Finding == verdict.Worse || p.Finding == verdict.Better
+			change := p.Result.Change
+			change.Significant = p.Result.Outcome == verdict.Fail || p.Result.Improved
 			plot.Rows = append(plot.Rows, chart.ForestRow{
-				Cell: phrase.Cut(w.Range.Title(p.To), titleWidth), Metric: metric.Label(), Change: change, N: p.Result.N, TooFewTrials: !p.Result.HasInterval(),
+				Cell: phrase.Cut(w.Range.Title(p.To), titleWidth), Metric: metric.Label(), Change: change, N: p.Result.Pairs, TooFewTrials: !p.Result.HasInterval(),
 			})
 		}
 		kind := "sweep-" + strings.Trim(notInFileName.ReplaceAllString(strings.ToLower(metric.Label()), "-"), "-")

@@ -17,7 +17,7 @@ import (
 func (e *Effect) keepOneEstimate(judged []verdict.MetricResult) {
 	e.setJudged(judged)
 	if r := e.judged; e.proved() {
-		e.N, e.Base, e.Head, e.Ratio, e.RatioLow, e.RatioHigh = r.N, r.BaseMedian, r.HeadMedian, r.Ratio, r.Low, r.High
+		e.N, e.Base, e.Head, e.Ratio, e.RatioLow, e.RatioHigh = r.Pairs, Number(r.Base), Number(r.Head), Number(r.Ratio), Number(r.Low), Number(r.High)
 	}
 	e.Delta, e.DeltaLow, e.DeltaHigh = e.Base*(e.Ratio-1), e.Base*(e.RatioLow-1), e.Base*(e.RatioHigh-1)
 }
@@ -44,16 +44,18 @@ func (e *Effect) failed() bool { return e.judged != nil && e.judged.Outcome == v
 // rivalsVerdict reports whether the verdict has another estimate of the change, from other pairs.
 func (e *Effect) rivalsVerdict() bool {
 	const rounding = 1e-9
-	return e.judged != nil && math.Abs(float64(e.Ratio/e.judged.Ratio)-1) > rounding
+	return e.judged != nil && math.Abs(float64(e.Ratio)/e.judged.Ratio-1) > rounding
 }
 
 // confirmsVerdict reports whether the verdict has an estimate of the change that goes the same way.
-func (e *Effect) confirmsVerdict() bool { return e.judged != nil && (e.Ratio-1)*(e.judged.Ratio-1) > 0 }
+func (e *Effect) confirmsVerdict() bool {
+	return e.judged != nil && float64(e.Ratio-1)*(e.judged.Ratio-1) > 0
+}
 
 // stated returns the values of both sides that statement gives.
 func (e *Effect) stated() (base, head float64) {
 	if r := e.judged; e.confirmsVerdict() {
-		return float64(r.BaseMedian), float64(r.BaseMedian * r.Ratio)
+		return r.Base, r.Base * r.Ratio
 	}
 	return float64(e.Base), float64(e.Base + e.Delta)
 }
@@ -62,12 +64,12 @@ func (e *Effect) stated() (base, head float64) {
 func (e *Effect) statement() string {
 	switch {
 	case e.proved() && e.isLasting():
-		return e.Name + " is higher: " + e.judged.Change().Values()
+		return e.Name + " is higher: " + e.judged.Change.Values()
 	case e.proved(), e.judged != nil && !e.rivalsVerdict() && !e.isLasting():
-		return e.Name + " is " + e.judged.Change().String() + ": " + e.judged.Change().Values()
+		return e.Name + " is " + e.judged.Change.String() + ": " + e.judged.Change.Values()
 	case e.rivalsVerdict() && e.confirmsVerdict():
 		return fmt.Sprintf("%s is %s: %s, n=%d; further pairs, which the verdict does not count, confirm it (%d in all)",
-			e.Name, e.judged.Change().String(), e.judged.Change().Values(), e.judged.N, e.N)
+			e.Name, e.judged.Change.String(), e.judged.Change.Values(), e.judged.Pairs, e.N)
 	case e.rivalsVerdict():
 		return fmt.Sprintf("%s is %s with further pairs, which the verdict does not count (%d in all)", e.Name, phrase.Either(e.Ratio > 1, "higher", "lower"), e.N)
 	case e.P > alphaEffect && e.logs != nil && e.compared == nil: // another test has judged it, such as that of a ranking
@@ -82,7 +84,7 @@ func (e *Effect) item() string {
 		return e.Name
 	}
 	if e.judged != nil && !e.isLasting() && optional.Finite(e.tested().Low) { // or the list says that the trials are too few
-		return e.Name + " " + e.judged.Change().String() + ": " + e.judged.Change().Values()
+		return e.Name + " " + e.judged.Change.String() + ": " + e.judged.Change.Values()
 	}
 	return e.Name + " " + e.relativeChange()
 }

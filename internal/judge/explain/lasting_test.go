@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/judge/contrast"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/explain"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
@@ -35,7 +37,8 @@ func TestAFailureOfTheLongCaseIsNotContradicted(t *testing.T) {
 		trials := pairs(20, trial(10.2e6, 0), trial(12.8e6, tt.head))
 		trials.KnownWorse = []runrecord.Metric{tt.metric}
 		trials.Judged = []verdict.MetricResult{{
-			Metric: tt.metric, Unit: tt.metric.Unit(), Outcome: verdict.Fail, HeadMedian: verdict.Number(tt.head), Ratio: 5, Denominator: tt.head / 4,
+			Metric: tt.metric, Outcome: verdict.Fail, Denominator: tt.head / 4,
+			Comparison: estimate.Comparison{Change: contrast.Change{Head: tt.head, Ratio: 5, Unit: tt.metric.UnitForPeople(), AsMeasured: true, Significant: true}},
 		}}
 		got := text(t, explain.Explain("base", "head", []explain.Trials{trials}))
 		for _, want := range tt.want {

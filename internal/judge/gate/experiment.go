@@ -318,7 +318,7 @@ func (x *Experiment) judge(
 		v.Rest = nil
 	}
 	x.noteUnmeasured(&v, cases)
-	t := x.withAmounts(x.withNotes(v), cases)
+	t := x.withAmounts(x.withNotes(v), spec, cases)
 	t.Proposed = x.proposeWaivers(spec, t, records)
 	if len(cases) == 1 && !spec.IsLongCase(cases[0].Name) {
 		t.Main = x.mainMetric(&cases[0], t.Metrics)

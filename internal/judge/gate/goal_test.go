@@ -11,6 +11,7 @@ import (
 	"felix/internal/judge/estimate"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/stat"
+	"felix/internal/judge/verdict"
 	"felix/internal/testkit/racetest"
 )
 
@@ -39,6 +40,11 @@ func TestMorePairs(t *testing.T) {
 	}
 }
 
+// sequential returns the interval that the main figure has in a gate of one case.
+func sequential(changes []float64) estimate.Comparison {
+	return estimate.OfPairs(estimate.Pairs, changes).Sequential(verdict.DefaultAlpha, verdict.DefaultAlpha/4)
+}
+
 // The interval at which the rule stops has the true ratio in at least 93 % of sessions.
 func TestCoverage(t *testing.T) {
 	racetest.Only(t, racetest.Simulations)
@@ -61,7 +67,7 @@ func TestCoverage(t *testing.T) {
 			for goal.MorePairs(e, len(changes)) > 0 {
 				base, head := trial(), trial()
 				changes = append(changes, math.Log(truth)+head-base)
-				e = estimate.OfPairs(estimate.Pairs, changes)
+				e = sequential(changes)
 			}
 			if pairs = append(pairs, float64(e.Pairs)); e.Low <= truth && truth <= e.High {
 				covered++
@@ -85,7 +91,7 @@ func TestFirstForecastHoldsThePairsNeeded(t *testing.T) {
 		at, known := 0, false
 		for more := 1; more > 0; {
 			changes = append(changes, noise*rng.NormFloat64())
-			more = goal.MorePairs(estimate.OfPairs(estimate.Pairs, changes), len(changes))
+			more = goal.MorePairs(sequential(changes), len(changes))
 			if !known {
 				at = len(changes)
 				least, most, known = gate.Forecast(at, at, float64(more))

@@ -62,7 +62,7 @@ func (a ManyArms) Evidence() verdict.Faults { return a.Faults }
 func Importance(m *verdict.MetricResult) float64 {
 	const rank = 1000 // more than the logarithm of any ratio
 	weight := 0.0
-	if size := m.Change().Size(); optional.Finite(size) {
+	if size := m.Size(); optional.Finite(size) {
 		weight = size
 	}
 	switch {

@@ -65,9 +65,8 @@ func Settlements(results string, a, b *store.Session) (found []Settlement) {
 // IsSettled reports whether a metric needs no more pairs: it has an interval, and is shown to be worse or better, or to lie within its
 // pass margin in both directions.
 func IsSettled(r *verdict.MetricResult) bool {
-	reach := verdict.Number(1 + r.PassMargin)
-	within := r.Outcome == verdict.Pass && r.Low >= 1/reach && r.High <= reach
-	return r.N >= stat.FewestPairs && (r.Outcome == verdict.Fail || r.Improved || within)
+	within := r.Outcome == verdict.Pass && r.IsWithin(r.PassMargin)
+	return r.Pairs >= stat.FewestPairs && (r.Outcome == verdict.Fail || r.Improved || within)
 }
 
 // noteUnmeasured tells of the cases that a settlement has not reached, of which the verdict knows nothing. They rule out a pass.

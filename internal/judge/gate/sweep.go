@@ -81,11 +81,8 @@ func (x *Experiment) judgeSweep(spec verdict.Spec, records []*runrecord.Record, 
 func (w Sweep) Ranked() []verdict.Course {
 	weight := func(c *verdict.Course) float64 {
 		total := c.Total().Result
-		if i := indexOfMetric(w.Metrics, &total); i >= 0 {
-			total.Outcome = w.Metrics[i].Outcome
-		}
 		if total.FailMargin > w.FailMargin { // a tail latency varies more, so its change counts for less
-			total.Ratio = verdict.Number(math.Pow(float64(total.Ratio), w.FailMargin/total.FailMargin))
+			total.Ratio = math.Pow(total.Ratio, w.FailMargin/total.FailMargin)
 		}
 		return Importance(&total)
 	}
@@ -94,15 +91,11 @@ func (w Sweep) Ranked() []verdict.Course {
 	return ranked
 }
 
-func indexOfMetric(all []verdict.MetricResult, r *verdict.MetricResult) int {
-	return slices.IndexFunc(all, func(m verdict.MetricResult) bool { return m.Case == r.Case && m.Metric == r.Metric })
-}
-
 // Suspects returns the commits between which the metrics that failed got worse, most important first: those of each step, and
 // both ends if the shape is unclear.
 func (w Sweep) Suspects() (suspects [][2]string) {
 	for _, c := range w.Ranked() {
-		if i := indexOfMetric(w.Metrics, &c.Total().Result); i < 0 || w.Metrics[i].Outcome != verdict.Fail {
+		if c.Total().Result.Outcome != verdict.Fail || w.Outcome != verdict.Fail {
 			continue
 		}
 		changes := c.Steps

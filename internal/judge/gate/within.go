@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"felix/internal/judge/contrast"
 	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
@@ -13,45 +12,25 @@ import (
 )
 
 // Experiment.Within only adds pairs to those that the gate wants. The gate's tests hold after any number of them.
-// Their interval narrows too slowly for a goal, so the main figure of each case has that of package precision, wherever it is shown.
 
 // Amounts says by how much head differs from base, in a session with Experiment.Within.
 type Amounts struct {
-	Goal  Goal     `json:"goal"`
-	Cases []Amount `json:"cases"`
-}
-
-// Amount is the change in the main figure of one case.
-type Amount struct {
-	Case   string           `json:"cell"`
-	Metric runrecord.Metric `json:"metric"`
-	N      int              `json:"n"`
-	Ratio  verdict.Number   `json:"ratio"` // head/base
-	Low    verdict.Number   `json:"low"`   // Low and High bound its 95 % interval; unknown with too few pairs
-	High   verdict.Number   `json:"high"`
-	Met    bool             `json:"met"` // it is known as closely as the goal asks
-}
-
-// Change returns the ratio with its interval.
-func (a Amount) Change() contrast.Change { return contrast.Within(a.Ratio, a.Low, a.High) }
-
-// Unmet counts the cases that are not known closely enough.
-func (a *Amounts) Unmet() (cases int) {
-	for _, c := range a.Cases {
-		if !c.Met {
-			cases++
-		}
-	}
-	return cases
+	Goal  Goal                   `json:"goal"`
+	Cases []verdict.MetricResult `json:"cases"` // the main figure of each, as the verdict has it
+	Unmet int                    `json:"unmet"` // of them, which are not known as closely as the goal asks
 }
 
 // withAmounts adds the amounts to a verdict, and the pairs that they still need. There is no pass before all are known.
-func (x *Experiment) withAmounts(t TwoArms, cases []pairing.PairedCase) TwoArms {
+func (x *Experiment) withAmounts(t TwoArms, spec verdict.Spec, cases []pairing.PairedCase) TwoArms {
 	withdrawn := slices.ContainsFunc(t.Metrics, func(m verdict.MetricResult) bool { return m.Outcome == verdict.CannotJudge })
 	if x.Within == 0 || len(t.Metrics) == 0 || withdrawn || t.Faults.BlameHead() {
 		return t
 	}
 	t.Within = &Amounts{Goal: x.Within}
+	ended := *t.Verdict
+	if t.Outcome == verdict.Continue { // and so has no intervals
+		ended = verdict.Gate(spec, cases)
+	}
 	var rest verdict.Rest
 	for i := range cases {
 		c := &cases[i]
@@ -63,24 +42,16 @@ func (x *Experiment) withAmounts(t TwoArms, cases []pairing.PairedCase) TwoArms 
 		}) {
 			continue
 		}
-		metric, e := estimateOf(c, x.mainMetric(c, t.Metrics))
-		shown := e.Change
-		if !e.Enough {
-			shown = contrast.By(e.Ratio)
-		} else {
-			e.Significant = e.AtRisk(t.Alpha / float64(2*len(cases))).Significant // the other figures have a share of the risk too
-			t.Restate(c.Name, metric, e)
+		r := x.amountOf(c, &ended)
+		if t.Within.Cases = append(t.Within.Cases, r); !x.Within.IsMet(r.Comparison) {
+			t.Within.Unmet++
 		}
-		t.Within.Cases = append(t.Within.Cases, Amount{
-			Case: c.Name, Metric: metric, N: e.Pairs, Met: x.Within.IsMet(e),
-			Ratio: verdict.Number(shown.Ratio), Low: verdict.Number(shown.Low), High: verdict.Number(shown.High),
-		})
-		if more := x.Within.MorePairs(e, len(c.Complete())); more > 0 {
+		if more := x.Within.MorePairs(r.Comparison, len(c.Complete())); more > 0 {
 			rest.Cases, rest.Pairs, rest.Time = append(rest.Cases, c.Name), rest.Pairs+more, rest.Time+time.Duration(more)*c.PairTime()
 		}
 	}
 	t.alsoWant(rest)
-	if t.Outcome == verdict.Pass && t.Within.Unmet() > 0 {
+	if t.Outcome == verdict.Pass && t.Within.Unmet > 0 {
 		t.Outcome = verdict.Inconclusive
 		t.Reasons = slices.Insert(t.Reasons, 0, verdict.Reason{Code: verdict.CodeEnded}.Saying("measuring ended before every change was known within %s", x.Within))
 	}
@@ -117,12 +88,14 @@ func (x *Experiment) mainMetric(c *pairing.PairedCase, results []verdict.MetricR
 	return judged[0]
 }
 
-// estimateOf estimates m from the valid pairs. Like a claim, it takes the sustained rate unless short slices have proved fair.
-func estimateOf(c *pairing.PairedCase, m runrecord.Metric) (runrecord.Metric, estimate.Comparison) {
-	valid := slices.DeleteFunc(c.Complete(), func(p *pairing.Pair) bool { return !pairing.IsValid(p.Base) || !pairing.IsValid(p.Head) })
+// amountOf returns the main figure of a case in v. Like a claim, it takes the sustained rate unless short slices have proved fair.
+func (x *Experiment) amountOf(c *pairing.PairedCase, v *verdict.Verdict) verdict.MetricResult {
+	m, valid := x.mainMetric(c, v.Metrics), pairing.Valid(c.Complete())
 	if sustained, ok := m.Sustained(); ok && !slices.Equal(pairing.WithFairRates(c.Pairs, valid), valid) {
 		m = sustained
 	}
-	values := pairing.Judged(valid, m)
-	return m, values.Estimate()
+	if r := verdict.Find(v.Figures(), c.Name, m); r != nil {
+		return *r
+	}
+	return verdict.MetricResult{Case: c.Name, Metric: m, Comparison: estimate.Unknown(estimate.Pairs)}
 }

@@ -45,7 +45,7 @@ func TestWithin(t *testing.T) {
 		}
 		_, wanted, _ := gate.Decide(x, x.Spec, records)
 		ended, _ := gate.BaseAndHead(gate.Judge(x, x.Spec, records))
-		got := answer{ended.Outcome, len(wanted) > 0, ended.Within != nil && ended.Within.Unmet() == 0}
+		got := answer{ended.Outcome, len(wanted) > 0, ended.Within != nil && ended.Within.Unmet == 0}
 		if diff := cmp.Diff(tt.want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s%v", tt.why, diff, ended.Reasons)
 		}

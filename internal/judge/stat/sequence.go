@@ -61,6 +61,10 @@ var bets = [...]struct{ part, stake, slope float64 }{
 	{part: 0.25, stake: 0.6, slope: 0.7},
 }
 
+// steadyBets is the number of differences after which the last bet grows ever more cautious. A fixed one loses on every distance
+// below a sixth of the spread, so that no number of differences would bring a bound closer than that.
+const steadyBets = 60
+
 // Above returns the p-value of "the centre is above shift".
 func (s Sequence) Above(shift float64) float64 { return s.bet(1, shift) }
 
@@ -78,8 +82,11 @@ func (s Sequence) bet(direction, shift float64) float64 {
 			continue
 		}
 		distance, total := direction*(d-shift)/s.spreads[i], 0.0 // without a spread it is infinite, and only its sign counts
-		for k := range bets {
-			wealth[k] *= 1 + bets[k].stake*math.Tanh(bets[k].slope*distance)
+		for k, b := range bets {
+			if k == len(bets)-1 && i > steadyBets {
+				b.slope *= math.Sqrt(steadyBets / float64(i))
+			}
+			wealth[k] *= 1 + b.stake*math.Tanh(b.slope*distance)
 			total += wealth[k]
 		}
 		highest = max(highest, total)

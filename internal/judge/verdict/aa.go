@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"felix/internal/judge/pairing"
+	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 )
 
@@ -17,8 +18,10 @@ type AAResult struct {
 	FalseFails int       `json:"false_fails"` // number of gates that failed
 	Rate       Rate      `json:"rate"`        // FalseFails / Judged, with its exact 95 % confidence interval
 
-	// Floors holds the measured noise, one entry per case and metric.
-	Floors []MetricNoise `json:"floors"`
+	// Floors holds the measured noise of all pairs, one entry per case and metric. Without noise, each ratio would be 1.
+	Floors []MetricResult `json:"floors"`
+	// Slots compares, for each of Floors, the trial that came second in its pair with the one that came first.
+	Slots []MetricResult `json:"slots"`
 	// NoiseFloor holds the same noise in the form that Spec.NoiseFloor takes: the SD of each entry, and
 	// for each metric its largest SD.
 	NoiseFloor NoiseFloor `json:"noise_floor"`
@@ -48,30 +51,9 @@ func (r *AAResult) addFaults(faults Faults) {
 	}
 }
 
-// MetricNoise describes how much a metric differs within a pair: two back-to-back trials of one build.
-type MetricNoise struct {
-	Case   string           `json:"cell"` // name of the benchmark case
-	Metric runrecord.Metric `json:"metric"`
-	N      int              `json:"n"`     // number of pairs
-	SD     Number           `json:"sd"`    // standard deviation of log(head/base)
-	Ratio  Number           `json:"ratio"` // head/base, which would be 1 without noise
-	Low    Number           `json:"low"`   // Low and High bound the confidence interval of Ratio
-	High   Number           `json:"high"`
-
-	Slot *SlotEffect `json:"slot,omitempty"` // nil with fewer than two pairs whose order is known
-}
-
-// SlotEffect compares the trial that came second in its pair with the one that came first, whichever arms they were.
-type SlotEffect struct {
-	N     int    `json:"n"`     // number of pairs
-	Ratio Number `json:"ratio"` // second/first, which is 1 if the order does not matter
-	Low   Number `json:"low"`   // Low and High bound the confidence interval of Ratio
-	High  Number `json:"high"`
-}
-
 // slotEffect estimates the effect of the order on a metric. Trials that take turns are recorded in the order of their turns.
-func slotEffect(e *examinedCase, m runrecord.Metric) *SlotEffect {
-	var values pairing.Values
+func (s *Spec) slotEffect(e *examinedCase, m runrecord.Metric) MetricResult {
+	values := pairedValues{caseName: e.paired.Name, metric: m}
 	for _, p := range e.validPairs {
 		first, second := p.Base, p.Head
 		if first.Order == nil || second.Order == nil {
@@ -82,12 +64,9 @@ func slotEffect(e *examinedCase, m runrecord.Metric) *SlotEffect {
 		}
 		values.Add(pairing.Value{Figure: m.Judged(first)}, pairing.Value{Figure: m.Judged(second)})
 	}
-	if values.N() < 2 {
-		return nil
-	}
-	effect := &SlotEffect{N: values.N()}
-	effect.Ratio, effect.Low, effect.High = numbersOf(values.Estimate())
-	return effect
+	r := values.untestedResult()
+	r.setComparison(r.Sequential(s.Alpha, s.Alpha/2))
+	return r
 }
 
 // ForAA returns the rules by which a build is compared with itself.
@@ -173,7 +152,8 @@ func (r *AAResult) countOutcomes() {
 		}
 	}
 	r.Judged = len(r.Gates) - unjudged
-	r.Rate = rateOf(r.FalseFails, r.Judged)
+	rate := stat.ClopperPearson(r.FalseFails, r.Judged, stat.Confidence)
+	r.Rate = Rate{Share: Number(rate.Share), Low: Number(rate.Low), High: Number(rate.High)}
 
 	switch {
 	case r.FalseFails > 0:
@@ -189,8 +169,10 @@ func (r *AAResult) countOutcomes() {
 	}
 }
 
-// measureNoise fills r.Floors and r.NoiseFloor from all pairs.
+// measureNoise fills r.Floors and r.NoiseFloor from all pairs. The intervals are those of one gate on all of them.
 func (r *AAResult) measureNoise(s *Spec, cases []pairing.PairedCase) {
+	whole := Gate(*s, cases)
+	figures := whole.Figures()
 	for i := range cases {
 		examined := s.examine(&cases[i])
 		if examined.scouted { // it has further pairs only if the first was far off
@@ -199,11 +181,11 @@ func (r *AAResult) measureNoise(s *Spec, cases []pairing.PairedCase) {
 		for _, metric := range examined.gated {
 			values := valuesOf(&examined, metric)
 			m := values.untestedResult()
-			m.setComparison(values.Estimate()) // no test has chosen the number of these pairs
+			if judged := Find(figures, m.Case, metric); judged != nil {
+				m = *judged
+			}
 			sd := float64(m.SD)
-			r.Floors = append(r.Floors, MetricNoise{
-				Case: m.Case, Metric: metric, N: m.N, SD: m.SD, Ratio: m.Ratio, Low: m.Low, High: m.High, Slot: slotEffect(&examined, metric),
-			})
+			r.Floors, r.Slots = append(r.Floors, m), append(r.Slots, s.slotEffect(&examined, metric))
 			if math.IsNaN(sd) { // fewer than two pairs
 				continue
 			}
@@ -238,4 +220,11 @@ func (f NoiseFloor) check() error {
 		}
 	}
 	return nil
+}
+
+// Rate is a fraction of gates with its exact 95 % confidence interval.
+type Rate struct {
+	Share Number `json:"share"`
+	Low   Number `json:"low"`
+	High  Number `json:"high"`
 }

@@ -27,7 +27,7 @@ func TestAA(t *testing.T) {
 		t.Fatalf("%d floors, want 4", len(r.Floors))
 	}
 	for _, f := range r.Floors {
-		if f.N != 75 || f.SD < 0.03 || f.SD > 0.07 || !(f.Low < 1 && f.High > 1) {
+		if f.Pairs != 75 || f.SD < 0.03 || f.SD > 0.07 || !(f.Low < 1 && f.High > 1) {
 			t.Errorf("floor %s, want an sd of about 0.05 of 75 pairs, and a ratio of 1", jsonOf(t, &f))
 		}
 		if got := r.NoiseFloor.At(f.Case, f.Metric); got != float64(f.SD) {
@@ -82,8 +82,8 @@ func TestAASlotEffect(t *testing.T) {
 		first.Order, second.Order = new(2*i), new(2*i+1)
 		first.Latency.EndToEnd.P50Ns, second.Latency.EndToEnd.P50Ns = new(int64(100_000)), new(int64(103_000+i))
 	}).Cases
-	p50 := verdict.AA(verdict.Spec{Looks: []int{12}}, cases, false).Floors[0]
-	if slot := p50.Slot; slot == nil || slot.N != 12 || slot.Low < 1.03 || slot.High > 1.031 || p50.Low > 1 || p50.High < 1 {
-		t.Errorf("%+v with slot %+v, want no effect of the arm and 3 %% of the slot", p50, slot)
+	r := verdict.AA(verdict.Spec{Looks: []int{12}}, cases, false)
+	if p50, slot := r.Floors[0], r.Slots[0]; p50.Change != r.Gates[0].Metrics[0].Change || slot.Pairs != 12 || slot.Low < 1.0299 || slot.High > 1.031 || p50.Low > 1 || p50.High < 1 {
+		t.Errorf("%s with slot %v to %v, want the gate's interval, no effect of the arm and 3 %% of the slot", &p50, slot.Low, slot.High)
 	}
 }

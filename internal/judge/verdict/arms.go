@@ -24,8 +24,6 @@ type ArmsVerdict struct {
 	Rest   *Rest    `json:"rest,omitempty"`
 
 	// Except for Tests, these have the same meaning as in Verdict.
-	Look         int            `json:"look"`
-	Looks        int            `json:"looks"`
 	Pairs        int            `json:"pairs"`
 	Tests        int            `json:"tests"` // metrics x cases x comparisons x 2 directions
 	Level        float64        `json:"level"`
@@ -41,7 +39,7 @@ func (v *ArmsVerdict) ExitCode() int { return v.Inconclusive.ExitCode(v.Outcome,
 //
 // The first arm is the reference: the outcome is Fail if another arm is worse than the first. A
 // difference between two other arms is only reported. Otherwise the outcome is Pass once no metric of
-// any comparison is Undecided.
+// any comparison is open.
 //
 // Spec.Waivers and Spec.Limits must be empty, because they apply only to gates.
 func GateArms(spec Spec, arms []string, cases []pairing.ArmCase) ArmsVerdict {
@@ -150,27 +148,17 @@ func restOfArms(judges []*judge, arms int) (most *Rest) {
 func (v *ArmsVerdict) addComparison(c *Comparison, j *judge) {
 	j.finish()
 	c.Verdict = j.Verdict
-	c.Verdict.Metrics, c.Verdict.Improvements = nil, nil
 	c.Verdict.Reasons = slices.DeleteFunc(j.Reasons, func(r Reason) bool { return r.Code == CodePassed })
 	for _, r := range j.Metrics {
-		m := ArmMetric{Result: r, PBetter: r.pBetter, PMore: r.pMore}
-		switch {
-		case r.Outcome == Fail:
-			m.Finding = Worse
-		case r.Improved:
-			m.Finding = Better
+		if r.Improved {
 			c.Verdict.Reasons = append(c.Verdict.Reasons, r.why(CodeBetter))
-		case r.Outcome == Pass:
-			m.Finding = Alike
 		}
-		c.Metrics = append(c.Metrics, m)
 	}
 	v.Reasons = append(v.Reasons, betweenArms(c.A, c.B, c.Verdict.Reasons)...)
-	v.Look, v.Pairs, v.Tests = max(v.Look, j.Look), max(v.Pairs, j.Pairs), j.Tests*j.comparisons
+	v.Pairs, v.Tests = max(v.Pairs, j.Pairs), j.Tests*j.comparisons
 	if j.Inconclusive == Neutral {
 		v.Inconclusive = Neutral
 	}
-
 }
 
 // addFaults lets the faults of an arm overrule its comparison with the first arm, and the outcome.
@@ -199,7 +187,6 @@ func newArmsVerdict(spec Spec, arms []string) (Spec, ArmsVerdict, error) {
 	v := ArmsVerdict{
 		Reasons:      initial.Reasons,
 		Arms:         arms,
-		Looks:        initial.Looks,
 		Level:        initial.Level,
 		Inconclusive: initial.Inconclusive,
 	}
@@ -233,25 +220,11 @@ func (v *ArmsVerdict) cannotJudge(reasons ...Reason) ArmsVerdict {
 	return *v
 }
 
-// Comparison is the result for two of the arms of an ArmsVerdict. In Verdict and Metrics, base means
-// arm A and head means arm B.
+// Comparison is the result for two of the arms of an ArmsVerdict. In Verdict, base means arm A and head means arm B.
 type Comparison struct {
-	A       string      `json:"a"`
-	B       string      `json:"b"`
-	Verdict Verdict     `json:"verdict"`
-	Metrics []ArmMetric `json:"metrics"`
-}
-
-// ArmMetric compares two arms in one metric. Result has the p-values that ask whether B is worse.
-// PBetter and PMore are their mirror images, which ask whether B is better.
-type ArmMetric struct {
-	Result MetricResult `json:"result"`
-	// PBetter is the p-value of "better by more than the fail margin". Like Result.PWorse, it is
-	// corrected for all tests of the ArmsVerdict.
-	PBetter Number `json:"p_better"`
-	// PMore is the uncorrected p-value of "better by less than the pass margin, or worse".
-	PMore   Number     `json:"p_more"`
-	Finding Separation `json:"finding"`
+	A       string  `json:"a"`
+	B       string  `json:"b"`
+	Verdict Verdict `json:"verdict"`
 }
 
 // Separation says how two arms stand in one metric, by tests against its margins. A ranking puts the better arm first, and so

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"felix/internal/judge/contrast"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
@@ -37,14 +38,14 @@ func TestArmsFixReverted(t *testing.T) {
 	if v.Outcome != verdict.Pass || v.ExitCode() != 0 || v.Tests != 3*4*2 {
 		t.Fatalf("%v of %d tests, %q, want pass of 24", v.Outcome, v.Tests, v.Reasons)
 	}
-	want := map[string]verdict.Separation{"before fix": verdict.Better, "before reverted": verdict.Alike, "fix reverted": verdict.Worse}
+	want := map[string]contrast.Finding{"before fix": contrast.Better, "before reverted": contrast.Same, "fix reverted": contrast.Worse}
 	for _, c := range v.Comparisons {
-		if len(c.Metrics) != 4 {
-			t.Fatalf("%s against %s: %d metrics, want 4; %q", c.B, c.A, len(c.Metrics), c.Verdict.Reasons)
+		if len(c.Verdict.Metrics) != 4 {
+			t.Fatalf("%s against %s: %d metrics, want 4; %q", c.B, c.A, len(c.Verdict.Metrics), c.Verdict.Reasons)
 		}
-		for _, m := range c.Metrics {
-			if m.Finding != want[c.A+" "+c.B] {
-				t.Errorf("%s against %s: %s is %v, want %v", c.B, c.A, m.Result.String(), m.Finding, want[c.A+" "+c.B])
+		for _, m := range c.Verdict.Metrics {
+			if m.Finding() != want[c.A+" "+c.B] {
+				t.Errorf("%s against %s: %s is %v, want %v", c.B, c.A, m.String(), m.Finding(), want[c.A+" "+c.B])
 			}
 		}
 	}
@@ -133,8 +134,8 @@ func TestArmsSimulated(t *testing.T) {
 		v := verdict.GateArms(verdict.Spec{}, threeArms, rounds(t, 30, 0.05, rng, map[string]float64{}, threeArms...))
 		found := false
 		for _, c := range v.Comparisons {
-			for _, m := range c.Metrics {
-				found = found || m.Finding == verdict.Worse || m.Finding == verdict.Better
+			for _, m := range c.Verdict.Metrics {
+				found = found || m.ExceedsMargin()
 			}
 		}
 		if found {

@@ -56,7 +56,6 @@ func SameCode(spec Spec) Verdict {
 func newVerdict(spec Spec) (Spec, Verdict, error) {
 	resolved, err := spec.Resolve()
 	v := Verdict{
-		Looks:        len(resolved.Looks),
 		Alpha:        resolved.Alpha,
 		FailMargin:   resolved.FailMargin,
 		PassMargin:   resolved.PassMargin,

@@ -87,7 +87,7 @@ func (j *judge) correctPValues() {
 	pWorse, pBetter := corrected(worse), corrected(better)
 	for i := range j.Metrics {
 		r := &j.Metrics[i]
-		r.PWorse, r.pBetter = pWorse[i], pBetter[i]
+		r.PWorse, r.PBetter = pWorse[i], pBetter[i]
 	}
 	for i := range j.Limits {
 		j.Limits[i].PBeyond = pWorse[len(j.Metrics)+i]
@@ -111,10 +111,9 @@ func (j *judge) setOutcomes() {
 	for i := range j.Metrics {
 		r := &j.Metrics[i]
 		e := j.caseNamed(r.Case)
-		if s.significant(r.pBetter) && r.Worse < 0 {
-			r.Improved, r.PBetter = true, r.pBetter
-		}
-		r.Outcome = note(e, s.significant(r.PWorse) && r.Worse > 0, j.passes(e, r))
+		r.Improved = s.significant(r.PBetter) && r.Harm() < 0
+		r.Outcome = note(e, s.significant(r.PWorse) && r.Harm() > 0, j.passes(e, r))
+		r.Significant = r.ExceedsMargin()
 		// An improvement decides nothing, but one that is nearly proven is worth a few more pairs.
 		e.lingers = e.lingers || !r.Improved && r.pBetterRaw <= s.Alpha && !s.hasWaitedFor(e)
 	}
@@ -157,12 +156,12 @@ func failedInLongCase(r MetricResult) bool { return r.IsSoak() && r.Outcome == F
 
 // passes reports whether a metric that has not failed may stop.
 func (j *judge) passes(e *examinedCase, r *MetricResult) bool {
-	if r.Scouted && !r.looksWorse && (e.scouted || r.Watched || r.N >= stat.FewestPairs) {
+	if r.Scouted && !r.looksWorse && (e.scouted || r.Watched || r.Pairs >= stat.FewestPairs) {
 		return true
 	}
 	c := Closeness{
 		Margin: Margin{Fail: r.FailMargin, Pass: r.PassMargin},
-		P:      r.PLess, Change: math.Log1p(float64(r.Worse)), N: r.N, Exhausted: j.spec.isExhausted(e),
+		P:      r.PLess, Change: r.Harm(), N: r.Pairs, Exhausted: j.spec.isExhausted(e),
 	}
 	if j.comparisons > 1 {
 		if r.Improved {
@@ -182,7 +181,7 @@ func (j *judge) withdrawFindings() {
 	j.cases = nil
 	for i := range j.Metrics {
 		r := &j.Metrics[i]
-		r.Outcome, r.Improved, r.PBetter = CannotJudge, false, 0
+		r.Outcome, r.Improved, r.Significant = CannotJudge, false, false
 	}
 	for i := range j.Limits {
 		j.Limits[i].Outcome = CannotJudge
@@ -193,7 +192,7 @@ func (j *judge) withdrawFindings() {
 func (j *judge) addShownMetrics(e *examinedCase) {
 	for _, m := range runrecord.Metrics() {
 		unwanted := isMemory(m) && !j.spec.Memory || m == runrecord.AckP50 && !j.spec.Acks || pairing.SoakFloor(m) > 0
-		tested := slices.ContainsFunc(j.Metrics, func(r MetricResult) bool { return r.Case == e.paired.Name && r.Metric == m })
+		tested := Find(j.Metrics, e.paired.Name, m) != nil
 		if slices.Contains(e.gated, m) || tested || unwanted || !m.Info().Meaningful(&e.paired.Case) {
 			continue
 		}

@@ -58,7 +58,7 @@ func TestBlocksKeepTheErrorRates(t *testing.T) {
 				if v.Outcome == verdict.Fail {
 					failed += 1 / n
 				}
-				if m := v.Metrics[0]; float64(m.Low) <= tt.worse && tt.worse <= float64(m.High) {
+				if m := v.Metrics[0]; m.Low <= tt.worse && tt.worse <= m.High {
 					covered += 1 / n
 				}
 			}

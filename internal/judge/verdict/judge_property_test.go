@@ -41,12 +41,12 @@ func TestJudgeSwapped(t *testing.T) {
 			s := swapped.Metrics[i]
 			for _, x := range []struct {
 				name      string
-				got, want verdict.Number
+				got, want float64
 			}{
 				{"ratio", s.Ratio, 1 / m.Ratio}, {"low", s.Low, 1 / m.High}, {"high", s.High, 1 / m.Low},
-				{"worse", s.Worse, 1/(1+m.Worse) - 1}, {"sd", s.SD, m.SD}, {"base median", s.BaseMedian, m.HeadMedian},
+				{"harm", s.Harm(), -m.Harm()}, {"sd", float64(s.SD), float64(m.SD)}, {"base median", s.Base, m.Head},
 			} {
-				if math.Abs(float64(x.got-x.want)) > 1e-9*(1+math.Abs(float64(x.want))) {
+				if math.Abs(x.got-x.want) > 1e-9*(1+math.Abs(x.want)) {
 					t.Errorf("seed %d: %s %s: %s swapped = %v, want %v", seed, m.Case, m.Metric, x.name, x.got, x.want)
 				}
 			}
@@ -102,7 +102,7 @@ func TestJudgeScaled(t *testing.T) {
 		scaled := verdict.Gate(verdict.Spec{}, g.Cases)
 		for i, m := range v.Metrics {
 			s := scaled.Metrics[i]
-			if math.Abs(float64(s.Ratio-m.Ratio)) > 1e-12 || math.Abs(float64(s.PWorse-m.PWorse))+math.Abs(float64(s.PLess-m.PLess)) > 1e-9 || s.Outcome != m.Outcome {
+			if math.Abs(s.Ratio-m.Ratio) > 1e-12 || math.Abs(float64(s.PWorse-m.PWorse))+math.Abs(float64(s.PLess-m.PLess)) > 1e-9 || s.Outcome != m.Outcome {
 				t.Errorf("seed %d: scaled %s, want %s", seed, jsonOf(t, &s), jsonOf(t, &m))
 			}
 		}

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
 	"felix/internal/plan/crowded"
@@ -21,11 +21,6 @@ import (
 func (j *judge) finish() {
 	s := j.spec
 	j.Wanted = nil
-	for _, pairs := range s.Looks {
-		if pairs <= j.Pairs {
-			j.Look++
-		}
-	}
 	if j.cases == nil { // a check has decided, and said why
 		return
 	}
@@ -42,9 +37,6 @@ func (j *judge) finish() {
 			j.Notes = append(j.Notes, Reason{Case: e.paired.Name, Metric: e.mainMetric()}.Saying(
 				"the server has two speeds: in %d of %d pairs, %s is about %s on one side or the other, at less CPU time for each message",
 				apart, len(e.validPairs), e.mainMetric(), contrast.By(ratio).Words()))
-		}
-		if j.Outcome != Fail && !e.open && !e.scouted && len(e.pairs) < j.Pairs {
-			j.Retired = append(j.Retired, Retired{Case: e.paired.Name, Look: slices.Index(s.Looks, len(e.pairs)) + 1, Pairs: len(e.pairs)})
 		}
 	}
 	j.setIntervals()
@@ -117,9 +109,6 @@ func (j *judge) addMetricReasons() {
 		case Continue:
 			r.Outcome, open = Inconclusive, append(open, r)
 		}
-		if r.Improved {
-			j.Improvements = append(j.Improvements, r.why(CodeRemark))
-		}
 		if _, own := j.spec.Margins[r.Metric]; (own || j.spec.adds(r.Metric)) && !r.Watched {
 			j.Margins = j.Margins.with(r.Metric, j.spec.margin(r.Metric))
 		}
@@ -127,7 +116,7 @@ func (j *judge) addMetricReasons() {
 	if j.Outcome != Inconclusive {
 		return
 	}
-	worry := func(r *MetricResult) float64 { return float64(r.Worse) / r.PassMargin }
+	worry := func(r *MetricResult) float64 { return math.Expm1(r.Harm()) / r.PassMargin }
 	slices.SortStableFunc(open, func(a, b *MetricResult) int { return cmp.Compare(worry(b), worry(a)) })
 	for _, r := range open {
 		j.Reasons = append(j.Reasons, r.why(CodeOpen))
@@ -146,36 +135,17 @@ func (r *MetricResult) why(code Code) Reason {
 
 // whyOpen says what an undecided metric lacks.
 func (r *MetricResult) whyOpen() string {
-	switch {
+	switch _, most := r.HarmBounds(); {
 	case r.looksWorse:
 		return "it looks worse, and the pairs are too few to fail or to clear it"
 	case !r.HasInterval():
 		return "too few pairs to show a bound"
-	case r.N < stat.FewestPairs:
+	case r.Pairs < stat.FewestPairs:
 		return fmt.Sprintf("a pass needs %d pairs", stat.FewestPairs)
-	case r.AtWorst() > r.PassMargin:
+	case most > math.Log1p(r.PassMargin):
 		return "a pass has to rule out " + MarginText(r.Metric, r.PassMargin)
 	}
 	return "more pairs may still prove a change of over " + percent(r.FailMargin)
-}
-
-// Restate gives a judged figure the interval of c, which must come from the same pairs, in its result and in its sentences. It is
-// for a rule that measures on until that interval is narrow. The outcome stays.
-func (v *Verdict) Restate(caseName string, m runrecord.Metric, c estimate.Comparison) {
-	i := slices.IndexFunc(v.Metrics, func(r MetricResult) bool { return r.Case == caseName && r.Metric == m })
-	if i < 0 {
-		return
-	}
-	r := &v.Metrics[i]
-	r.setComparison(c)
-	v.alignTwins()
-	for _, reasons := range [][]Reason{v.Reasons, v.Improvements} {
-		for k, old := range reasons {
-			if old.Case == caseName && old.Metric == m && old.format == r.why(old.Code).format {
-				reasons[k] = r.why(old.Code)
-			}
-		}
-	}
 }
 
 // addSlowModeReasons tells of each case in which head has more slow trials, whatever the outcome is.

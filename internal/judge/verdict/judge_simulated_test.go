@@ -138,7 +138,7 @@ func TestEqualSidesHaveNoFinding(t *testing.T) {
 	found, n := 0, gates()
 	simulate(func(s verdict.Spec, cases []pairing.PairedCase) verdict.Verdict {
 		v := verdict.Gate(s, cases) // with all pairs, so that the tests have had every chance to err
-		if slices.ContainsFunc(v.Figures(), func(m verdict.MetricResult) bool { return m.Change().Significant }) {
+		if slices.ContainsFunc(v.Figures(), func(m verdict.MetricResult) bool { return m.Significant }) {
 			found++
 		}
 		return v

@@ -255,11 +255,11 @@ func TestJudgeByHand(t *testing.T) {
 	}
 	allWon := 1 / (0.4*math.Pow(1.98, 12) + 0.35*math.Pow(1.85, 12) + 0.25*math.Pow(1.6, 12))
 	p50, p99 := v.Metrics[0], v.Metrics[1]
-	if p50.Metric != runrecord.P50 || p99.Metric != runrecord.P99 || p50.N != 12 {
+	if p50.Metric != runrecord.P50 || p99.Metric != runrecord.P99 || p50.Pairs != 12 {
 		t.Fatalf("metrics %s", jsonOf(t, &v.Metrics))
 	}
 	// The indices run from 1 to 12, so their centre is 6.5, and their standard deviation is the root of 13.
-	near("p50 ratio", p50.Ratio, 1.2*math.Exp(6.5e-4), 1e-5)
+	near("p50 ratio", verdict.Number(p50.Ratio), 1.2*math.Exp(6.5e-4), 1e-5)
 	near("p50 sd", p50.SD, math.Sqrt(13)*1e-4, 5e-6)
 	near("p50 p by Holm", p50.PWorse, 2*float64(p50.PWorseRaw), 0)
 	near("p50 p of less", p50.PLess, 1, 0)

@@ -120,15 +120,14 @@ func testLimit(l *absolute.Limit, e *examinedCase, values *pairing.Values) Limit
 		}
 		return limitedValue(l)(r)
 	})
-	ratio, low, high := numbersOf(values.Estimate())
-	bound, test := Number(l.Bound), stat.NewSequence(tested.Changes())
+	c, test := values.Estimate(), stat.NewSequence(tested.Changes())
 	pBeyond := test.FarAbove(0)
 	if incomplete > 0 { // such a trial has no size
 		pBeyond = test.Above(0)
 	}
 	result := LimitResult{
 		Limit: *l, Case: e.paired.Name, Unit: l.Metric.Unit(), N: values.N(),
-		Head: ratio * bound, Low: low * bound, High: high * bound, Incomplete: incomplete,
+		Head: Number(c.Ratio * l.Bound), Low: Number(c.Low * l.Bound), High: Number(c.High * l.Bound), Incomplete: incomplete,
 		PBeyond: unknown, PBeyondRaw: Number(pBeyond), PWithin: Number(test.Below(0)),
 	}
 	if isOnGrowth(*l) {

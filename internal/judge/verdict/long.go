@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"felix/internal/judge/pairing"
@@ -60,8 +61,8 @@ func (j *judge) addLong() {
 			}
 			r := j.spec.testMetric(e, &values)
 			measured := pairing.SoakIn(e.validPairs, m)
-			r.BaseMedian, r.HeadMedian, r.Denominator = Number(measured.Base), Number(measured.Head), measured.Denominator
-			r.PWorse, r.pBetterRaw, r.pBetter = min(1, r.PWorseRaw*Number(j.spec.level()/j.spec.longLevel())), 1, 1
+			r.Base, r.Head, r.Denominator, r.AsMeasured = measured.Base, measured.Head, measured.Denominator, true
+			r.PWorse, r.pBetterRaw, r.PBetter = min(1, r.PWorseRaw*Number(j.spec.level()/j.spec.longLevel())), 1, 1
 			j.Metrics = append(j.Metrics, r)
 		}
 		j.holdLimitsOfLong(e)
@@ -114,7 +115,7 @@ func (r *MetricResult) IsSoak() bool { return r.Denominator > 0 }
 
 // beyondBase converts a share by which such a metric is worse, such as a margin, to the amount that head then has more than base.
 func (r *MetricResult) beyondBase(worse float64) string {
-	return phrase.Quantity(r.Unit, worse*r.Denominator)
+	return phrase.Quantity(r.Metric.Unit(), worse*r.Denominator)
 }
 
 // soakWords returns what such a metric says of both sides, as the format and the arguments of a Reason.
@@ -124,8 +125,8 @@ func (r *MetricResult) soakWords() (format string, args []any) {
 		runrecord.RSSGrowth: "the server's memory grows by",
 		runrecord.P50Growth: "the median latency grows by",
 	}[r.Metric]
-	unit := phrase.UnitOf(r.Unit, max(r.Denominator, float64(r.HeadMedian)))
-	return "%s %s in %s and %s in %s", []any{what, unit.Text(float64(r.HeadMedian)), HeadSide, unit.Text(float64(r.BaseMedian)), BaseSide}
+	unit := phrase.UnitOf(r.Metric.Unit(), max(r.Denominator, r.Head))
+	return "%s %s in %s and %s in %s", []any{what, unit.Text(r.Head), HeadSide, unit.Text(r.Base), BaseSide}
 }
 
 // Sentence puts the result into words without its case, as "the p50 is 35.4 % higher".
@@ -134,19 +135,19 @@ func (r *MetricResult) Sentence() string {
 		format, args := r.soakWords()
 		return Reason{}.Saying(format, args...).String()
 	}
-	return fmt.Sprintf("the %s is %s", r.Metric.Info().PlainName, r.Change().Words())
+	return fmt.Sprintf("the %s is %s", r.Metric.Info().PlainName, r.Words())
 }
 
 // WouldSuspect returns how much more than base head must have of a metric that IsSoak, to look worse.
 func (r *MetricResult) WouldSuspect() string { return r.beyondBase((r.FailMargin + r.PassMargin) / 2) }
 
-// worseAnywhere returns Worse, or what a quiet machine would make of a metric that IsSoak, if that is more.
+// worseAnywhere returns the share by which head is worse, or what a quiet machine would make of a metric that IsSoak, if that is more.
 func (r *MetricResult) worseAnywhere() float64 {
 	if !r.IsSoak() {
-		return float64(r.Worse)
+		return math.Expm1(r.Harm())
 	}
-	base := max(0, float64(r.BaseMedian))
-	return max(float64(r.Worse), (float64(r.HeadMedian)-base)/max(base, pairing.SoakFloor(r.Metric)))
+	base := max(0, r.Base)
+	return max(math.Expm1(r.Harm()), (r.Head-base)/max(base, pairing.SoakFloor(r.Metric)))
 }
 
 // failsBeyond words the fail margin.

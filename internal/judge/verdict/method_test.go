@@ -1,6 +1,7 @@
 package verdict_test
 
 import (
+	"slices"
 	"testing"
 
 	"felix/internal/judge/verdict"
@@ -22,8 +23,8 @@ func TestGateCreditsNoTailOfAnOlderBench(t *testing.T) {
 			p.Base.Build.BenchDigest, p.Head.Build.BenchDigest = nil, nil
 		}
 		v := verdict.Gate(builtInSpec(t), g.Cases)
-		if v.Outcome != tt.want || len(v.Improvements) > 0 {
-			t.Errorf("methods %d and %d: %v with the improvements %v, want %v without any", tt.base, tt.head, v.Outcome, v.Improvements, tt.want)
+		if v.Outcome != tt.want || slices.ContainsFunc(v.Metrics, func(m verdict.MetricResult) bool { return m.Improved }) {
+			t.Errorf("methods %d and %d: %v with %v, want %v without an improvement", tt.base, tt.head, v.Outcome, v.Metrics, tt.want)
 		}
 		if tt.base != tt.head {
 			mentions(t, v.Reasons, runrecord.MeasuringChanged)

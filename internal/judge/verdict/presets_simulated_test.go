@@ -3,6 +3,7 @@ package verdict_test
 import (
 	"math/rand/v2"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -28,7 +29,7 @@ func thoroughSpec(t *testing.T) verdict.Spec {
 }
 
 func TestThoroughTakesTwelvePairs(t *testing.T) {
-	if v, pairs := drive(t, thoroughSpec(t), quiet(ratios{}).Cases); v.Outcome != verdict.Pass || v.Pairs != 12 || v.Retired != nil {
+	if v, pairs := drive(t, thoroughSpec(t), quiet(ratios{}).Cases); v.Outcome != verdict.Pass || v.Pairs != 12 || slices.Min(pairs) != 12 {
 		t.Errorf("%v after %v pairs, want a pass after 12 each", v.Outcome, pairs)
 	}
 }

@@ -259,12 +259,10 @@ func clearestFailedMetric(metrics []MetricResult) (r Regression, found bool) {
 	maxEffectSize := 0.0
 	for i := range metrics {
 		m := &metrics[i]
-		change := math.Log1p(float64(m.Worse)) // on the same logarithmic scale as SD
-		noise := max(float64(m.SD), minSD)
-		effectSize := change / noise
+		effectSize := m.Harm() / max(float64(m.SD), minSD)
 		if m.Outcome == Fail && effectSize > maxEffectSize {
 			maxEffectSize = effectSize
-			r = Regression{Case: m.Case, Metric: m.Metric, Worse: float64(m.Worse)}
+			r = Regression{Case: m.Case, Metric: m.Metric, Worse: math.Expm1(m.Harm())}
 			found = true
 		}
 	}
@@ -278,11 +276,10 @@ func firstNewSlowMode(modes []SlowModeResult) (r Regression, found bool) {
 		if !m.Regression {
 			continue
 		}
-		good, bad := m.Shares[0], m.Shares[1]
 		return Regression{
 			Case:       m.Case,
-			FaultyBad:  float64(bad.Share),
-			FaultyGood: float64(good.Share),
+			FaultyBad:  float64(m.Head) / float64(m.N),
+			FaultyGood: float64(m.Base) / float64(m.N),
 			SlowFrom:   float64(m.Limit),
 		}, true
 	}

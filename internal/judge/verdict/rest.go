@@ -57,7 +57,7 @@ func (j *judge) mostUrgent() (cases []string, alone bool) {
 	worst, most := "", 0.0
 	for i := range j.Metrics {
 		r, e := &j.Metrics[i], j.caseNamed(j.Metrics[i].Case)
-		margins := math.Log1p(float64(r.Worse)) / math.Log1p(r.PassMargin)
+		margins := r.Harm() / math.Log1p(r.PassMargin)
 		suspect := margins > large || margins > 1 && len(scouts) == 0
 		if e.scouted {
 			suspect = len(scouts) == 0 || !sharesServer(e.paired)
@@ -123,15 +123,15 @@ func (j *judge) likelyPairs(e *examinedCase) int {
 		if r.Case != e.paired.Name || r.Outcome == Pass || r.Scouted && !r.looksWorse {
 			continue
 		}
-		if r.N < 2 {
+		if r.Pairs < 2 {
 			if r.Metric != r.Metric.Plain() {
 				toPass = max(toPass, usualInSlices)
 			}
 			continue
 		}
 		// An estimate from a few pairs is mostly noise, and most changes are harmless. So it counts only beyond its standard error.
-		sd, pairsPerValue := float64(r.SD), float64(len(e.pairs))/float64(r.N)
-		change := max(0, math.Log1p(float64(r.Worse))-sd/math.Sqrt(float64(r.N)))
+		sd, pairsPerValue := float64(r.SD), float64(len(e.pairs))/float64(r.Pairs)
+		change := max(0, r.Harm()-sd/math.Sqrt(float64(r.Pairs)))
 		toPass = max(toPass, pairsPerValue*stat.LikelyPairs(math.Log1p(r.PassMargin)-change, sd, s.Alpha))
 		toFail = min(toFail, pairsPerValue*stat.LikelyPairs(change-math.Log1p(r.FailMargin), sd, j.strictestLevel()))
 	}

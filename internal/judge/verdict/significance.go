@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 
-	"felix/internal/judge/contrast"
 	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
@@ -121,18 +120,18 @@ func (s *Spec) testMetric(e *examinedCase, pv *pairedValues) MetricResult {
 	margin, floor := s.marginOf(e, pv.metric), s.NoiseFloor.At(pv.caseName, pv.metric)
 	if r.Watched {
 		margin = Margin{Fail: max(margin.Fail, watchedMargin.Fail), Pass: max(margin.Pass, watchedMargin.Pass)}
-		margin = margin.aboveFloor(pv.metric.Info().Floor, float64(min(r.BaseMedian, r.HeadMedian)))
-	} else if pv.metric == runrecord.PeakRSSBytes && r.N > 0 {
-		margin = margin.aboveFloor(RSSFloorBytes, float64(r.BaseMedian))
+		margin = margin.aboveFloor(pv.metric.Info().Floor, min(r.Base, r.Head))
+	} else if pv.metric == runrecord.PeakRSSBytes && r.Pairs > 0 {
+		margin = margin.aboveFloor(RSSFloorBytes, r.Base)
 	}
 	test := func(margin Margin) {
 		r.FailMargin, r.PassMargin = margin.Fail, margin.Pass
 		r.PWorseRaw, r.PLess = Number(r.test.FarAbove(math.Log1p(margin.Fail))), Number(forPass.Below(math.Log1p(margin.Pass)))
 	}
-	test(Margin{Fail: max(margin.Fail, floor/math.Sqrt(float64(r.N))), Pass: margin.Pass})
+	test(Margin{Fail: max(margin.Fail, floor/math.Sqrt(float64(r.Pairs))), Pass: margin.Pass})
 	r.pBetterRaw, r.pMore = r.test.FarBelow(-math.Log1p(r.FailMargin)), Number(r.test.Above(-math.Log1p(r.PassMargin)))
 	if w := waiverOf(s, pv.caseName, pv.metric.Plain()); w != nil {
-		r.Unneeded = s.provesPass(r.PLess, r.N, s.isExhausted(e)) && float64(r.Worse) < r.FailMargin
+		r.Unneeded = s.provesPass(r.PLess, r.Pairs, s.isExhausted(e)) && r.Harm() < math.Log1p(r.FailMargin)
 		if r.Waived = !r.Unneeded; r.Waived {
 			test(w.widen(margin))
 		}
@@ -167,9 +166,9 @@ func (j *judge) setIntervals() {
 			if r.Outcome == Fail {
 				level = j.levelOf(float64(r.PWorseRaw), r.PWorse)
 			} else if r.Improved {
-				level = j.levelOf(r.pBetterRaw, r.pBetter)
+				level = j.levelOf(r.pBetterRaw, r.PBetter)
 			}
-			c := r.comparison.Sequential(j.Alpha, level)
+			c := r.Sequential(j.Alpha, level)
 			if r.quieter != nil && c.Enough && !c.Significant {
 				c.Low = r.lowByQuieter(c, j.Alpha)
 			}
@@ -179,7 +178,15 @@ func (j *judge) setIntervals() {
 			r.setComparison(c)
 		}
 	}
-	j.alignTwins()
+	for i := range j.Shown {
+		r := &j.Shown[i]
+		if twin := j.Twin(r); twin != nil {
+			c := twin.Comparison
+			c.Base, c.Head = r.Base, r.Head
+			r.setComparison(c)
+			r.Margin = twin.Margin
+		}
+	}
 }
 
 // Twin returns the judged result of which m is the same change in another unit, as the two delivered rates are, or nil.
@@ -187,23 +194,11 @@ func (v *Verdict) Twin(m *MetricResult) *MetricResult {
 	const rounding = 1e-6
 	for i := range v.Metrics {
 		r := &v.Metrics[i]
-		if r.Case == m.Case && r.Metric != m.Metric && r.Metric.Label() == m.Metric.Label() && math.Abs(float64(r.Ratio/m.Ratio)-1) < rounding {
+		if r.Case == m.Case && r.Metric != m.Metric && r.Metric.Label() == m.Metric.Label() && math.Abs(r.Ratio/m.Ratio-1) < rounding {
 			return r
 		}
 	}
 	return nil
-}
-
-// alignTwins gives a figure that is only shown the interval of its Twin.
-func (v *Verdict) alignTwins() {
-	for i := range v.Shown {
-		r := &v.Shown[i]
-		if twin := v.Twin(r); twin != nil {
-			c := twin.comparison
-			c.Base, c.Head = r.comparison.Base, r.comparison.Head
-			r.setComparison(c)
-		}
-	}
 }
 
 // lowByQuieter returns the lower end of a rate whose pass is decided by a quieter measure. If the bound of that excludes the estimate,
@@ -222,8 +217,8 @@ func (r *MetricResult) lowByQuieter(own estimate.Comparison, alpha float64) floa
 // setMDE sets r.MDE. A regression fails half of the time if it exceeds the margin by as much as the estimate exceeds the lower bound.
 func (j *judge) setMDE(r *MetricResult) {
 	const errorsForPower = 0.84 // so many standard errors more, and it fails 80 % of the time
-	uncertainty := math.Log1p(float64(r.Worse)) - r.test.LowerBound(j.strictestLevelOf(r))
-	r.MDE = Number(math.Expm1(math.Log1p(r.FailMargin) + uncertainty + errorsForPower*float64(r.SD)/math.Sqrt(float64(r.N))))
+	uncertainty := r.Harm() - r.test.LowerBound(j.strictestLevelOf(r))
+	r.MDE = Number(math.Expm1(math.Log1p(r.FailMargin) + uncertainty + errorsForPower*float64(r.SD)/math.Sqrt(float64(r.Pairs))))
 }
 
 // levelOf returns the level that the correction has demanded of a significant test.
@@ -236,21 +231,12 @@ func (j *judge) levelOf(raw float64, corrected Number) float64 {
 
 // untestedResult returns a result with the medians and the ratio, but without an interval, margins or p-values.
 func (pv *pairedValues) untestedResult() MetricResult {
-	e := pv.Estimate()
 	r := MetricResult{
-		Case: pv.caseName, Metric: pv.metric, Unit: pv.metric.Unit(), N: e.Pairs,
-		BaseMedian: Number(e.Base), HeadMedian: Number(e.Head), Ratio: Number(e.Ratio),
-		Worse: Number(e.Ratio - 1), SD: Number(stat.StandardDeviation(pv.Changes())),
-		Low: unknown, High: unknown, Finding: contrast.Unclear, comparison: e,
-		MDE: unknown, PWorse: unknown, PWorseRaw: unknown, PLess: unknown,
+		Case: pv.caseName, Metric: pv.metric, SD: Number(stat.StandardDeviation(pv.Changes())),
+		MDE: unknown, PWorse: unknown, PWorseRaw: unknown, PBetter: unknown, PLess: unknown,
 	}
-	if pv.Inverted {
-		r.Worse = Number(1/e.Ratio - 1)
-	}
+	c := pv.Estimate()
+	c.Low, c.High, c.Enough, c.Significant = math.NaN(), math.NaN(), false, false
+	r.setComparison(c)
 	return r
-}
-
-// numbersOf returns head/base with its interval.
-func numbersOf(e estimate.Comparison) (ratio, low, high Number) {
-	return Number(e.Ratio), Number(e.Low), Number(e.High)
 }

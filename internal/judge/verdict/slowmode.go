@@ -20,17 +20,7 @@ type SlowModeResult struct {
 	Judged     bool   `json:"judged"`     // false if there are too few trials, or the metric is not meaningful
 	Regression bool   `json:"regression"` // whether Judged is set and P is statistically significant
 
-	Unit   string  `json:"unit"`   // unit of the case's main metric
-	Shares [2]Rate `json:"shares"` // Base/N and Head/N
-
 	meaningful bool // the metric, in this case
-}
-
-// Rate is a fraction of trials with its exact 95 % confidence interval.
-type Rate struct {
-	Share Number `json:"share"`
-	Low   Number `json:"low"`
-	High  Number `json:"high"`
 }
 
 func (r *SlowModeResult) reason(code Code) Reason {
@@ -57,8 +47,6 @@ func (s *Spec) compareSlowTrials(e *examinedCase, cases int, ended bool) SlowMod
 		Metric:     metric,
 		SlowTrials: slow,
 		P:          unknown,
-		Unit:       metric.Unit(),
-		Shares:     [2]Rate{rateOf(slow.Base, slow.N), rateOf(slow.Head, slow.N)},
 		meaningful: metric.Info().Meaningful(&e.paired.Case),
 	}
 	if slow.N > 0 {
@@ -82,13 +70,7 @@ func (v *Verdict) BlindSpot() []Reason {
 	starts := map[string]int{}
 	for i := range v.Metrics {
 		r := &v.Metrics[i]
-		starts[r.Case] = max(starts[r.Case], r.N)
+		starts[r.Case] = max(starts[r.Case], r.Pairs)
 	}
 	return []Reason{Reason{Code: CodePassed}.Saying("a case with %s", CanMiss(slices.Min(slices.Collect(maps.Values(starts)))))}
-}
-
-// rateOf returns k/n with its confidence interval.
-func rateOf(k, n int) Rate {
-	s := stat.ClopperPearson(k, n, stat.Confidence)
-	return Rate{Share: Number(s.Share), Low: Number(s.Low), High: Number(s.High)}
 }

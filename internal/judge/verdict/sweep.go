@@ -36,12 +36,11 @@ type Course struct {
 // Total returns the change from the first commit to the last.
 func (c *Course) Total() *Change { return &c.Points[len(c.Points)-1] }
 
-// Change compares two commits in all their rounds. Only the estimates and the margins of its result are set.
+// Change compares two commits in all their rounds. Its result has no p-values, and its tests are corrected for the commits.
 type Change struct {
-	From    string       `json:"from"`
-	To      string       `json:"to"`
-	Result  MetricResult `json:"result"`
-	Finding Separation   `json:"finding"` // Worse or Better by more than the fail margin, corrected for the commits; or Undecided
+	From   string       `json:"from"`
+	To     string       `json:"to"`
+	Result MetricResult `json:"result"`
 }
 
 // Shape says how a metric got from the first commit to the last.
@@ -129,12 +128,12 @@ func follow(s *Spec, total *pairedValues, commits []SweptCommit, armCase *pairin
 		r, others := &change.Result, float64(len(commits)-1)
 		margin := s.marginIn(values.key, r.Metric)
 		r.FailMargin, r.PassMargin = margin.Fail, margin.Pass
-		r.setComparison(r.comparison.Sequential(s.Alpha, s.Alpha/others))
 		if test := stat.NewSequence(values.Changes()); others*test.FarAbove(math.Log1p(r.FailMargin)) <= s.Alpha {
-			change.Finding = Worse
+			r.Outcome = Fail
 		} else if others*test.FarBelow(-math.Log1p(r.FailMargin)) <= s.Alpha {
-			change.Finding = Better
+			r.Improved = true
 		}
+		r.setComparison(r.Sequential(s.Alpha, s.Alpha/others))
 		return change, values.Changes()
 	}
 	var gaps []gap
@@ -171,7 +170,7 @@ func (c *Course) findShape(gaps []gap) {
 	if c.Shape = ShapeUnclear; len(gaps) < 2 {
 		return
 	}
-	total, slope := math.Log1p(float64(c.Total().Result.Worse)), true
+	total, slope := c.Total().Result.Harm(), true
 	for i := range gaps {
 		g := &gaps[i]
 		limit := total * (g.share + (1-g.share)/3)
@@ -193,13 +192,13 @@ func (c *Course) findShape(gaps []gap) {
 	}
 }
 
-// TakeEnds gives the last commit of each course the interval that it has in v, the verdict on the ends.
+// TakeEnds gives the last commit of each course the interval and the outcome that it has in v, the verdict on the ends.
 func (w *Sweep) TakeEnds(v *Verdict) {
-	for _, judged := range v.Figures() {
-		for i := range w.Courses {
-			if total := &w.Courses[i].Total().Result; total.Case == judged.Case && total.Metric == judged.Metric && judged.HasInterval() {
-				total.setComparison(judged.comparison)
-			}
+	figures := v.Figures()
+	for i := range w.Courses {
+		total := &w.Courses[i].Total().Result
+		if judged := Find(figures, total.Case, total.Metric); judged != nil {
+			total.Comparison, total.Outcome, total.Improved = judged.Comparison, judged.Outcome, judged.Improved
 		}
 	}
 }
@@ -215,11 +214,10 @@ func (w *Sweep) Wanted(v *Verdict, spec Spec) (cases []string) {
 	for i := range w.Courses {
 		c := &w.Courses[i]
 		total := &c.Total().Result
-		failed := slices.ContainsFunc(v.Metrics, func(m MetricResult) bool {
-			return m.Outcome == Fail && m.Case == total.Case && m.Metric == total.Metric
-		})
-		told := len(c.Points) < 2 || s.mayStop(c.rounds, false) && total.N >= stat.FewestPairs && c.Shape != ShapeUnclear
-		if failed && !told && c.rounds < s.MaxPairs && (len(s.Looks) > 0 || total.N < shapeRounds) {
+		judged := Find(v.Metrics, total.Case, total.Metric)
+		failed := judged != nil && judged.Outcome == Fail
+		told := len(c.Points) < 2 || s.mayStop(c.rounds, false) && total.Pairs >= stat.FewestPairs && c.Shape != ShapeUnclear
+		if failed && !told && c.rounds < s.MaxPairs && (len(s.Looks) > 0 || total.Pairs < shapeRounds) {
 			cases = append(cases, total.Case)
 		}
 	}

@@ -53,7 +53,7 @@ func (s *Spec) testWatched(e *examinedCase) (results []MetricResult) {
 		}
 		if r := s.testMetric(e, &values); r.looksWorse || hasWaiver {
 			r.PWorse = r.PWorseRaw * Number(len(watched))
-			r.pBetterRaw, r.pBetter = 1, 1
+			r.pBetterRaw, r.PBetter = 1, 1
 			results = append(results, r)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/verdict"
 	"felix/internal/show/display"
+	"felix/internal/small/phrase"
 )
 
 // AAScreen lays out the result of an A/A run: the outcome, the noise of each metric, and the rate of false alarms.
@@ -22,15 +23,15 @@ func AAScreen(r *verdict.AAResult, exitCode int, resumeCommand string) display.S
 		Headline: fmt.Sprintf("A/A: %s (exit code %d)", strings.ToUpper(r.Outcome.String()), exitCode),
 		Passed:   r.Outcome == verdict.Pass,
 		Reasons:  names.Wording(contrast.Sides{}).All(r.Reasons),
-		Table:    display.Table{Header: []string{"metric", "sd of a pair", "change", "95 % interval", "slot", "n"}},
+		Table:    display.Table{Header: []string{"metric", "sd of a pair", "change", "interval", "slot", "n"}},
 	}
 	tooFew := false
-	for _, noise := range r.Floors {
-		tooFew = tooFew || noise.N < 2
+	for i, noise := range r.Floors {
+		tooFew = tooFew || noise.Pairs < 2
 		s.Table.Rows = append(s.Table.Rows, display.Row{
 			Case: names.Of(noise.Case),
-			Columns: []string{noise.Metric.Label(), percentText(noise.SD), contrast.By(noise.Ratio).Percent(),
-				contrast.Within(noise.Ratio, noise.Low, noise.High).Interval(), slotText(noise.Slot), strconv.Itoa(noise.N)},
+			Columns: []string{noise.Metric.Label(), percentText(noise.SD), noise.Percent(),
+				intervalText(&noise), phrase.Either(r.Slots[i].HasInterval(), r.Slots[i].Interval(), "-"), strconv.Itoa(noise.Pairs)},
 			Weight: float64(noise.SD),
 		})
 	}
@@ -44,20 +45,13 @@ func AAScreen(r *verdict.AAResult, exitCode int, resumeCommand string) display.S
 			"%d of %d gates, 95 %% interval [%s, %s] (Clopper-Pearson)",
 			r.FalseFails, r.Judged, percentText(r.Rate.Low), percentText(r.Rate.High))})
 	}
-	if slices.ContainsFunc(r.Floors, func(noise verdict.MetricNoise) bool { return noise.Slot != nil }) {
+	if slices.ContainsFunc(r.Slots, func(slot verdict.MetricResult) bool { return slot.HasInterval() }) {
 		s.Remarks = append(s.Remarks, display.Remark{Label: "slot",
-			Text: "95 % interval of the change from the first trial of a pair to the second"})
+			Text: "interval of the change from the first trial of a pair to the second"})
 	}
 	if tooFew {
 		s.Remarks = append(s.Remarks, display.Remark{Label: "note", Text: "at least two pairs are needed to measure noise"})
 	}
 	s.Remarks = append(s.Remarks, names.Remarks()...)
 	return s
-}
-
-func slotText(slot *verdict.SlotEffect) string {
-	if slot == nil {
-		return "-"
-	}
-	return contrast.Within(slot.Ratio, slot.Low, slot.High).Interval()
 }

@@ -77,7 +77,7 @@ func twoArmsHeadline(t gate.TwoArms, after string) string {
 	}
 	failure := phrase.Either(t.FailsOnlyLimits(), "a broken limit", "a regression")
 	text := outcomeText(t.Outcome, failure) + after + unjudgedCosts(t.Outcome, t.Verdict)
-	if n := len(t.Improvements); n > 0 {
+	if n := len(slices.DeleteFunc(t.Figures(), func(m verdict.MetricResult) bool { return !m.Improved })); n > 0 {
 		text += "; better by more than the margin in " + phrase.Count(n, "metric")
 	}
 	return text + warning
@@ -171,7 +171,7 @@ func manyArmsScreen(a gate.ManyArms, headline string) display.Screen {
 		}
 	}
 	s := newScreen(a, headline, words.All(append(differing, a.Reasons...)))
-	s.Table.Header = estimateHeader(words, "finding")
+	s.Table.Header = estimateHeader(words, "result")
 	s.Table.Header[1] = "first -> second"
 	tests := display.Table{
 		Title: fmt.Sprintf("tests: p_worse and p_better are corrected for %d tests, which share the level %.3g",
@@ -183,12 +183,14 @@ func manyArmsScreen(a gate.ManyArms, headline string) display.Screen {
 	for i := range a.Comparisons {
 		c := &a.Comparisons[i]
 		arms := c.A + " -> " + c.B + ": "
-		for k := range c.Metrics {
-			m := &c.Metrics[k]
-			name := arms + names.Of(m.Result.Case)
-			metrics = append(metrics, m.Result)
-			s.Table.Rows = append(s.Table.Rows, estimateRow(name, &m.Result, m.Finding.String()))
-			tests.Rows = append(tests.Rows, testRow(name, &m.Result, m.PBetter))
+		metrics = append(metrics, c.Verdict.Metrics...)
+		for _, m := range c.Verdict.Metrics {
+			name, result := arms+names.Of(m.Case), m.BeyondMargin()
+			if m.Outcome == verdict.Pass && !m.Improved { // between arms, a pass bounds the change in both directions
+				result = contrast.Same
+			}
+			s.Table.Rows = append(s.Table.Rows, estimateRow(name, &m, string(result)))
+			tests.Rows = append(tests.Rows, testRow(name, &m, m.PBetter))
 		}
 		seen = append(seen, seenRemarks(arms, &c.Verdict, words)...)
 		for _, r := range remarks(&c.Verdict, words) {
@@ -198,6 +200,6 @@ func manyArmsScreen(a gate.ManyArms, headline string) display.Screen {
 	}
 	s.Details = []display.Table{tests}
 	s.Remarks = slices.Concat(seen, repeatRemarks(a.RepeatCommand), restRemarks(a.Rest, a.ResumeCommand),
-		marginRemarks(metrics, "worse if", "alike if"), footnotes, names.Remarks())
+		marginRemarks(metrics, "worse if", "same if"), footnotes, names.Remarks())
 	return s
 }

@@ -2,6 +2,7 @@ package verdicts
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"felix/internal/judge/gate"
@@ -56,7 +57,7 @@ func (b brief) furtherRemarks(words verdict.Wording) (remarks []display.Remark) 
 
 // shows reports whether m is the main figure, has changed significantly, or has passed only by a waiver or between its margins.
 func (b brief) shows(m *verdict.MetricResult) bool {
-	tolerated := m.Outcome == verdict.Pass && (m.Waived || !m.Scouted && float64(m.Worse) > m.FailMargin)
+	tolerated := m.Outcome == verdict.Pass && (m.Waived || !m.Scouted && m.Harm() > math.Log1p(m.FailMargin))
 	return b.whole || m.Metric == b.Main || m.ExceedsMargin() || tolerated && b.Outcome != verdict.Fail
 }
 

@@ -44,7 +44,7 @@ func textChart(all []verdict.MetricResult, failMargin float64, names CaseNames) 
 		for _, line := range caseHeading(metrics, i, names) {
 			fmt.Fprintln(&b, line)
 		}
-		writeLine(m.Metric.Label(), axis.draw(m)+"  "+m.Change().Words())
+		writeLine(m.Metric.Label(), axis.draw(m)+"  "+m.Words())
 	}
 	writeLine("", "┊ the gate fails if head is significantly worse than this")
 	if omitted > 0 {
@@ -65,7 +65,7 @@ func sidesChart(t gate.TwoArms, metrics []verdict.MetricResult, names CaseNames)
 	shown := all
 	if len(all) > maxChartRows {
 		shown = slices.Clone(all)
-		slices.SortStableFunc(shown, func(a, b verdict.MetricResult) int { return cmp.Compare(a.Worse, b.Worse) })
+		slices.SortStableFunc(shown, func(a, b verdict.MetricResult) int { return cmp.Compare(a.Harm(), b.Harm()) })
 		shown = slices.Delete(shown, maxChartRows/2, len(shown)-maxChartRows/2)
 	}
 	labelWidth := widestLabel(shown)
@@ -79,7 +79,7 @@ func sidesChart(t gate.TwoArms, metrics []verdict.MetricResult, names CaseNames)
 		m := &shown[i]
 		lines = append(lines, caseHeading(shown, i, names)...)
 		drawn := strings.ReplaceAll(axis.draw(m), string(marginMark), " ")
-		lines = append(lines, fmt.Sprintf("  %-*s  %s  %s", labelWidth, m.Metric.Label(), drawn, m.Change().Words()))
+		lines = append(lines, fmt.Sprintf("  %-*s  %s  %s", labelWidth, m.Metric.Label(), drawn, m.Words()))
 	}
 	if len(shown) < len(all) {
 		lines = append(lines, fmt.Sprintf("These are the %d best and the %d worst of %d figures.", maxChartRows/2, maxChartRows/2, len(all)))
@@ -94,7 +94,7 @@ func chartedMetrics(all []verdict.MetricResult) (metrics []verdict.MetricResult,
 	if len(metrics) <= maxChartRows {
 		return metrics, 0
 	}
-	worstFirst := func(a, b verdict.MetricResult) int { return cmp.Compare(b.Worse, a.Worse) }
+	worstFirst := func(a, b verdict.MetricResult) int { return cmp.Compare(b.Harm(), a.Harm()) }
 	slices.SortStableFunc(metrics, worstFirst)
 	return metrics[:maxChartRows], len(metrics) - maxChartRows
 }
@@ -110,11 +110,8 @@ func axisHeading(left, right string) string {
 	return fmt.Sprintf("%-*s│%*s", half, "← "+left, half, right+" →")
 }
 
-// chartAxis is the horizontal axis, which runs from -end to +end. Its scale is log(head/base), so
-// that doubling and halving are equally far from the centre. Positive values are worse.
-//
-// MetricResult.Worse and the margins are fractions, such as 0.10 for 10 % worse. Log1p converts them
-// to this scale.
+// chartAxis is the horizontal axis, which runs from -end to +end. It has the scale of MetricResult.Harm, on which doubling
+// and halving are equally far from the centre.
 type chartAxis struct{ end float64 }
 
 // newAxis returns an axis that has room for the fail margin and the intervals of the metrics.
@@ -125,9 +122,9 @@ func newAxis(metrics []verdict.MetricResult, failMargin float64) chartAxis {
 	)
 	end := 2 * math.Log1p(failMargin) // the fail margin is at most halfway to the end
 	for i := range metrics {
-		low, high := worseInterval(&metrics[i])
+		low, high := metrics[i].HarmBounds()
 		extent := padding * max(-low, high)
-		if !metrics[i].Change().Significant {
+		if !metrics[i].Significant {
 			extent = min(maxExtent, extent)
 		}
 		end = max(end, extent)
@@ -146,8 +143,7 @@ func (a chartAxis) column(value float64) int {
 // draw draws the row of one metric. Later marks overwrite earlier marks in the same column.
 func (a chartAxis) draw(m *verdict.MetricResult) string {
 	margin := math.Log1p(m.FailMargin) // the gate's margin, unless a waiver or noise floor overrides it
-	estimate := math.Log1p(float64(m.Worse))
-	low, high := worseInterval(m)
+	low, high := m.HarmBounds()
 
 	row := []rune(strings.Repeat(" ", axisWidth))
 	row[a.column(0)] = '│'
@@ -155,17 +151,8 @@ func (a chartAxis) draw(m *verdict.MetricResult) string {
 	for i := a.column(low); i <= a.column(high); i++ {
 		row[i] = '─'
 	}
-	row[a.column(estimate)] = '●'
+	row[a.column(m.Harm())] = '●'
 	return string(row)
-}
-
-// worseInterval returns the confidence interval of a metric on the scale of a chartAxis.
-func worseInterval(m *verdict.MetricResult) (low, high float64) {
-	low, high = math.Log(m.Change().Low), math.Log(m.Change().High)
-	if m.Metric.HigherIsBetter() {
-		return -high, -low
-	}
-	return low, high
 }
 
 func widestLabel(rows []verdict.MetricResult) (width int) {

@@ -14,11 +14,8 @@ import (
 )
 
 // findings says what is better and what is worse, whatever the margins make of it. Rate, latency, cost and memory each get a line
-// for each direction. It leaves out the failures, which the reasons have told. Between two systems, the headline and the chart tell all.
+// for each direction. It leaves out the failures that the reasons have told.
 func (b brief) findings(words verdict.Wording) (remarks []display.Remark) {
-	if b.SystemsDiffer {
-		return nil
-	}
 	figures := slices.DeleteFunc(b.Figures(), func(m verdict.MetricResult) bool {
 		return !m.HasInterval() || m.IsSoak() || !m.IsJudged() && b.Twin(&m) != nil
 	})
@@ -28,10 +25,10 @@ func (b brief) findings(words verdict.Wording) (remarks []display.Remark) {
 			var found []*verdict.MetricResult
 			for i := range figures {
 				m := &figures[i]
-				if m.Metric.Info().Kind != kind || m.Change().Finding() != direction {
+				if m.Metric.Info().Kind != kind || m.Finding() != direction {
 					continue
 				}
-				told := m.Outcome == verdict.Fail
+				told := m.Outcome == verdict.Fail && !b.SystemsDiffer
 				if anyFound = anyFound || direction != contrast.Unclear; !told && (direction != contrast.Unclear || b.isWorthMorePairs(m)) {
 					found = append(found, m)
 				}
@@ -53,18 +50,19 @@ func (b brief) isWorthMorePairs(m *verdict.MetricResult) bool {
 	const much = 0.1
 	unjudgedLatency := !m.IsJudged() && m.Metric.Info().Kind == runrecord.LatencyMetric
 	hasReason := slices.ContainsFunc(b.reasons, func(r verdict.Reason) bool { return r.Case == m.Case && r.Metric == m.Metric })
-	return (m.Low == 1 || m.High == 1) && m.Change().Size() > math.Log1p(much) && !unjudgedLatency && !hasReason && b.Outcome != verdict.Fail
+	return (m.Low == 1 || m.High == 1) && m.Size() > math.Log1p(much) && !unjudgedLatency && !hasReason && b.Outcome != verdict.Fail
 }
 
 // findingText words the largest of the changes, and names the others. A judged figure goes before one that is only shown.
 func findingText(found []*verdict.MetricResult, words verdict.Wording) string {
 	rank := map[bool]int{true: 0, false: 1}
 	slices.SortStableFunc(found, func(a, b *verdict.MetricResult) int {
-		return cmp.Or(rank[a.IsJudged()]-rank[b.IsJudged()], cmp.Compare(b.Change().Size(), a.Change().Size()))
+		return cmp.Or(rank[a.IsJudged()]-rank[b.IsJudged()], cmp.Compare(b.Size(), a.Size()))
 	})
 	first := found[0]
-	text := words.Of(verdict.Reason{Case: first.Case}.Saying("%s is %s, n=%d", first.Metric.Label(), first.Change().String(), first.N))
-	if first.Change().Finding() == contrast.Worse {
+	subject := first.Metric.Label() + phrase.Either(words.Sides.Named(), " of "+words.Sides.Head, "")
+	text := words.Of(verdict.Reason{Case: first.Case}.Saying("%s is %s, n=%d", subject, first.Change, first.Pairs))
+	if first.Finding() == contrast.Worse && !first.ExceedsMargin() {
 		text += ", " + phrase.Either(first.IsJudged(), "not shown to exceed its margin", "not judged")
 	}
 	if others := found[1:]; len(others) > 0 {

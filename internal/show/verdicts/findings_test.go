@@ -16,8 +16,8 @@ import (
 // A change that saved a quarter of the memory was only INCONCLUSIVE.
 func TestFindingsFollowTheVerdict(t *testing.T) {
 	judged := func(m runrecord.Metric, ratio float64, finding contrast.Finding) verdict.MetricResult {
-		r := metric("fanout=1", m, m.Unit(), 1e5, ratio, verdict.Pass)
-		r.Finding = finding
+		r := metric("fanout=1", m, 1e5, ratio, verdict.Pass)
+		r.Significant = finding.Differs()
 		return r
 	}
 	shown := func(m runrecord.Metric, ratio float64, finding contrast.Finding) verdict.MetricResult {

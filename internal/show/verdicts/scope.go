@@ -121,15 +121,16 @@ func worstChanges(results []verdict.MetricResult) []string {
 	slices.SortStableFunc(results, func(a, b verdict.MetricResult) int {
 		return slices.Index(order, a.Metric.Plain()) - slices.Index(order, b.Metric.Plain())
 	})
+	atWorst := func(m *verdict.MetricResult) float64 { _, most := m.HarmBounds(); return most }
 	var labels []string
 	worst := map[string]*verdict.MetricResult{} // by label, which the two delivered rates share
 	for i := range results {
 		m, label := &results[i], results[i].Metric.Label()
-		if labels = append(labels, label); worst[label] == nil || m.AtWorst() > worst[label].AtWorst() {
+		if labels = append(labels, label); worst[label] == nil || atWorst(m) > atWorst(worst[label]) {
 			worst[label] = m
 		}
 	}
 	return phrase.Each(phrase.Distinct(labels), func(label string) string {
-		return label + " " + worst[label].Change().Percent() + " " + intervalText(worst[label])
+		return label + " " + worst[label].Percent() + " " + intervalText(worst[label])
 	})
 }

@@ -16,13 +16,13 @@ import (
 
 func TestScoutedIsNotProved(t *testing.T) {
 	scouted := func(caseName string, m runrecord.Metric) verdict.MetricResult {
-		r := metric(caseName, m, "ns", 1e5, 1.15, verdict.Pass)
+		r := metric(caseName, m, 1e5, 1.15, verdict.Pass)
 		r.Scouted = true
 		return r
 	}
 	result := gate.TwoArms{Verdict: &verdict.Verdict{
 		Outcome: verdict.Pass, Covered: []string{"latency"},
-		Metrics: []verdict.MetricResult{metric("fanout=1", runrecord.P50, "ns", 1e5, 1, verdict.Pass), scouted("fanout=1", runrecord.P99)},
+		Metrics: []verdict.MetricResult{metric("fanout=1", runrecord.P50, 1e5, 1, verdict.Pass), scouted("fanout=1", runrecord.P99)},
 		Scouts: []verdict.Scout{
 			{Name: "scout=wide", Case: "fanout=200", State: verdict.ScoutClear, Unseen: []runrecord.Metric{runrecord.P50},
 				Metrics: []verdict.MetricResult{scouted("fanout=200", runrecord.ServerCPUPerMessage)}},
@@ -53,9 +53,9 @@ func TestScoutedIsNotProved(t *testing.T) {
 func TestOnlyClearMetricsShowNoSign(t *testing.T) {
 	for _, outcome := range []verdict.Outcome{verdict.Inconclusive, verdict.Fail} {
 		v := &verdict.Verdict{Outcome: outcome, Metrics: []verdict.MetricResult{
-			metric("fanout=1", runrecord.SustainedBytesPerSec, "B/s", 1e8, 1, verdict.Pass),
-			metric("fanout=10", runrecord.SustainedBytesPerSec, "B/s", 1e8, 0.7, outcome),
-			metric("fanout=10", runrecord.P99, "ns", 1e5, 2, outcome),
+			metric("fanout=1", runrecord.SustainedBytesPerSec, 1e8, 1, verdict.Pass),
+			metric("fanout=10", runrecord.SustainedBytesPerSec, 1e8, 0.7, outcome),
+			metric("fanout=10", runrecord.P99, 1e5, 2, outcome),
 		}}
 		for i := range v.Metrics {
 			v.Metrics[i].Scouted = true
@@ -68,7 +68,7 @@ func TestOnlyClearMetricsShowNoSign(t *testing.T) {
 }
 
 func TestPassSaysWhatTheLongCaseCouldSee(t *testing.T) {
-	stalls := metric("rate=1000", runrecord.Stalls, runrecord.NsPerMinute, 0, 1, verdict.Pass)
+	stalls := metric("rate=1000", runrecord.Stalls, 0, 1, verdict.Pass)
 	stalls.Scouted, stalls.Denominator, stalls.FailMargin, stalls.PassMargin = true, 200e6, 1, 2
 	result := gate.TwoArms{Verdict: &verdict.Verdict{
 		Outcome: verdict.Pass,

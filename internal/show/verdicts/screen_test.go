@@ -26,22 +26,22 @@ import (
 
 // passOf returns a pass with four metrics in each case, an improvement, a limit and many notes.
 func passOf(cases []string) *verdict.Verdict {
-	v := &verdict.Verdict{Outcome: verdict.Pass, Look: 2, Looks: 3, Pairs: 16, Level: 0.0167, FailMargin: 0.05,
+	v := &verdict.Verdict{Outcome: verdict.Pass, Pairs: 16, Level: 0.0167, FailMargin: 0.05,
 		Reasons: about("", "all 16 metrics are significantly within their pass margins, each at level 0.05")}
 	for i, c := range cases {
-		first := metric(c, runrecord.P50, "ns", 390655, 1.01, verdict.Pass)
-		second := metric(c, runrecord.P99, "ns", 2101247, 0.88, verdict.Pass)
+		first := metric(c, runrecord.P50, 390655, 1.01, verdict.Pass)
+		second := metric(c, runrecord.P99, 2101247, 0.88, verdict.Pass)
 		second.FailMargin, second.PassMargin = 0.2, 0.3
 		if i >= 2 {
-			first = metric(c, runrecord.DeliveredMsgsPerSec, "msg/s", 533500, 0.99, verdict.Pass)
-			second = metric(c, runrecord.CPUSecondsPerGB, "s/GB", 3.5, 1.01, verdict.Pass)
+			first = metric(c, runrecord.DeliveredMsgsPerSec, 533500, 0.99, verdict.Pass)
+			second = metric(c, runrecord.CPUSecondsPerGB, 3.5, 1.01, verdict.Pass)
 		}
-		v.Metrics = append(v.Metrics, first, second, metric(c, runrecord.PeakRSSBytes, "B", 25e6, 1, verdict.Pass),
-			metric(c, runrecord.AllocBytesPerDelivery, "B", 410, 1, verdict.Pass))
-		v.Shown = append(v.Shown, metric(c, runrecord.MaxLatency, "ns", 4e9, 40, verdict.CannotJudge))
+		v.Metrics = append(v.Metrics, first, second, metric(c, runrecord.PeakRSSBytes, 25e6, 1, verdict.Pass),
+			metric(c, runrecord.AllocBytesPerDelivery, 410, 1, verdict.Pass))
+		v.Shown = append(v.Shown, metric(c, runrecord.MaxLatency, 4e9, 40, verdict.CannotJudge))
 		v.Notes = append(v.Notes, about(c, "%s: no trial measured it", runrecord.P90)...)
 	}
-	v.Metrics[1].Improved, v.Improvements = true, about("", "%s", &v.Metrics[1])
+	v.Metrics[1].Improved, v.Metrics[1].Significant = true, true
 	v.Limits = []verdict.LimitResult{{Limit: absolute.Limit{Text: "p99 < 5ms", Metric: runrecord.P99, Bound: 5e6},
 		Case: cases[0], Unit: "ns", N: 12, Head: 2e6, Low: 1.9e6, High: 2.1e6, Outcome: verdict.Pass}}
 	v.Reasons = slices.Insert(v.Reasons, 0, v.Limits[0].Reason(verdict.CodeWithinLimit, ""))
@@ -67,10 +67,10 @@ func wantFit(t *testing.T, text string) {
 func TestBriefVerdicts(t *testing.T) {
 	const repeat, slowTrials = "matrix ab main --case 'ci-latency fanout=1'", "slow trials: head 2 of 9"
 	undecided := func(v *verdict.Verdict) {
-		v.Outcome, v.Reasons, v.Improvements = verdict.Inconclusive, nil, nil
+		v.Outcome, v.Reasons = verdict.Inconclusive, nil
 		for i := range v.Metrics {
 			m := &v.Metrics[i]
-			m.Outcome, m.Improved = verdict.Inconclusive, false
+			m.Outcome, m.Improved, m.Significant = verdict.Inconclusive, false, false
 			v.Reasons = append(v.Reasons, verdict.Reason{Code: verdict.CodeOpen, Case: m.Case, Metric: m.Metric}.Saying("is open"))
 		}
 		v.Reasons = append(v.Reasons, verdict.Reason{Code: verdict.CodeOpen}.Saying(slowTrials))
@@ -134,7 +134,7 @@ func TestBoundHoldsItsEstimate(t *testing.T) {
 		})
 		v := verdict.Gate(verdict.Spec{}, g.Cases)
 		m := v.Metrics[slices.IndexFunc(v.Metrics, func(m verdict.MetricResult) bool { return m.Metric != m.Metric.Plain() })]
-		if m.Low > m.Ratio || m.High < m.Ratio || m.Outcome == verdict.Pass && m.AtWorst() > m.PassMargin {
+		if m.Low > m.Ratio || m.High < m.Ratio || m.Outcome == verdict.Pass && m.Low < verdict.RatioOf(m.Metric, m.PassMargin) {
 			t.Errorf("%s: %s", m.Outcome, &m)
 		}
 	}
@@ -157,14 +157,10 @@ func TestScreenLimits(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			v := passOf(cases)
-			arms := verdict.ArmsVerdict{Outcome: verdict.Pass, Arms: []string{"before", long, "reverted"}, Look: 1, Looks: 1}
+			arms := verdict.ArmsVerdict{Outcome: verdict.Pass, Arms: []string{"before", long, "reverted"}}
 			aa := verdict.AAResult{Outcome: verdict.Pass, Gates: []verdict.Verdict{*v}, Judged: 1}
 			c := verdict.Comparison{A: "before", B: long, Verdict: *v}
-			for _, m := range v.Metrics {
-				c.Metrics = append(c.Metrics, verdict.ArmMetric{Result: m, Finding: verdict.Alike})
-				aa.Floors = append(aa.Floors, verdict.MetricNoise{Case: m.Case, Metric: m.Metric, N: m.N, SD: m.SD, Ratio: m.Ratio, Low: m.Low, High: m.High,
-					Slot: &verdict.SlotEffect{N: m.N, Ratio: 1.002, Low: 0.99, High: 1.01}})
-			}
+			aa.Floors, aa.Slots = v.Metrics, v.Metrics
 			arms.Comparisons = []verdict.Comparison{c, c, c}
 			for _, s := range []display.Screen{verdicts.Of(gate.TwoArms{Verdict: v}).Screen, verdicts.Of(gate.ManyArms{ArmsVerdict: &arms}).Screen, verdicts.AAScreen(&aa, 0, "")} {
 				text, verbose := s.Text(false), s.Text(true)
@@ -290,7 +286,7 @@ func TestHeadlineSaysWhyTheGateFailed(t *testing.T) {
 	} {
 		result := gate.TwoArms{Verdict: &verdict.Verdict{
 			Outcome: outcome, Faults: verdict.Faults{{Trials: 5, Head: 1, Base: 1}},
-			Metrics: []verdict.MetricResult{metric("fanout=1", runrecord.P50, "ns", 1e5, 2, outcome)},
+			Metrics: []verdict.MetricResult{metric("fanout=1", runrecord.P50, 1e5, 2, outcome)},
 		}}
 		result.Sides.Base, result.Sides.Head = "old", "new"
 		if diff := cmp.Diff(want, verdicts.Standing(result)); diff != "" {

@@ -18,7 +18,7 @@ import (
 func TestTwoServersAreNamed(t *testing.T) {
 	ofVersions := regexp.MustCompile(`\b(base|head|regression)\b`)
 	slower := func(v *verdict.Verdict) {
-		m := metric(defaultCases[0], runrecord.P50, "ns", 1e5, 1.5, verdict.Fail)
+		m := metric(defaultCases[0], runrecord.P50, 1e5, 1.5, verdict.Fail)
 		v.Outcome, v.Metrics[0], v.Reasons = verdict.Fail, m, []verdict.Reason{verdict.Reason{Code: verdict.CodeWorse, Case: m.Case, Metric: m.Metric}.Saying("%s", m.Metric)}
 	}
 	ends := func(o verdict.Outcome) func(*verdict.Verdict) {

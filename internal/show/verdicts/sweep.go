@@ -69,9 +69,9 @@ func SweepNames(w gate.Sweep) CaseNames {
 
 // Story says how the metric of c changed from the first commit to the last.
 func Story(w gate.Sweep, c *verdict.Course) string {
-	effect := func(r *verdict.MetricResult) string { return r.Change().String() }
+	effect := func(r *verdict.MetricResult) string { return r.Change.String() }
 	total := &c.Total().Result
-	text := fmt.Sprintf("%s is %s, n=%d", total.Metric.Label(), effect(total), total.N)
+	text := fmt.Sprintf("%s is %s, n=%d", total.Metric.Label(), effect(total), total.Pairs)
 	switch c.Shape {
 	case verdict.ShapeNone:
 		return text + ": no significant change between the ends"
@@ -99,13 +99,13 @@ func stories(w gate.Sweep) (all []verdict.Reason) {
 		total := c.Total()
 		var worse []string
 		for i := range c.Points {
-			if c.Points[i].Finding == verdict.Worse {
+			if c.Points[i].Result.Outcome == verdict.Fail {
 				worse = append(worse, c.Points[i].To)
 			}
 		}
 		r := &total.Result
 		switch {
-		case c.Shape != verdict.ShapeNone && math.Abs(math.Log(float64(r.Ratio))) >= math.Log1p(r.FailMargin):
+		case c.Shape != verdict.ShapeNone && r.Size() >= math.Log1p(r.FailMargin):
 			all = append(all, verdict.Reason{Case: r.Case, Metric: r.Metric}.Saying("%s", Story(w, &c)))
 		case len(worse) > 0:
 			all = append(all, verdict.Reason{Case: r.Case, Metric: r.Metric}.Saying("%s was significantly worse on the way, in %s",
@@ -134,9 +134,9 @@ func commitTables(w gate.Sweep, words verdict.Wording) (tables []display.Table) 
 			row := display.Row{Case: phrase.Cut(w.Range.Title(shown[0].Points[i].To), titleWidth)}
 			for k := range shown {
 				r := &shown[k].Points[i].Result
-				row.Columns = append(row.Columns, r.Change().Percent(), intervalText(r))
+				row.Columns = append(row.Columns, r.Percent(), intervalText(r))
 			}
-			row.Columns = append(row.Columns, strconv.Itoa(shown[0].Points[i].Result.N))
+			row.Columns = append(row.Columns, strconv.Itoa(shown[0].Points[i].Result.Pairs))
 			t.Rows = append(t.Rows, row)
 		}
 		for k := range shown {

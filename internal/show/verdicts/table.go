@@ -22,15 +22,14 @@ func estimateHeader(words verdict.Wording, last string) []string {
 }
 
 func estimateRow(name string, m *verdict.MetricResult, last string) display.Row {
-	change := m.Change()
-	columns := []string{m.Metric.Label(), change.Values(), change.Percent(), intervalText(m), strconv.Itoa(m.N), last}
+	columns := []string{m.Metric.Label(), m.Values(), m.Percent(), intervalText(m), strconv.Itoa(m.Pairs), last}
 	return display.Row{Case: name, Columns: columns, Weight: gate.Importance(m)}
 }
 
 func intervalText(m *verdict.MetricResult) string {
-	switch withdrawn := m.Outcome == verdict.CannotJudge && m.N >= stat.FewestPairs; {
+	switch withdrawn := m.Outcome == verdict.CannotJudge && m.Pairs >= stat.FewestPairs; {
 	case m.HasInterval():
-		return m.Change().Interval()
+		return m.Interval()
 	case withdrawn:
 		return phrase.NotAvailable
 	}

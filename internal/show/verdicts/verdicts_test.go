@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/judge/contrast"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
@@ -27,51 +29,47 @@ func about(caseName, format string, args ...any) []verdict.Reason {
 }
 
 // metric returns the result of one metric, with the given ratio of head to base.
-func metric(caseName string, m runrecord.Metric, unit string, base, ratio float64, o verdict.Outcome) verdict.MetricResult {
-	n := func(x float64) verdict.Number { return verdict.Number(x) }
-	worse := ratio - 1
-	if m.HigherIsBetter() {
-		worse = 1/ratio - 1
+func metric(caseName string, m runrecord.Metric, base, ratio float64, o verdict.Outcome) verdict.MetricResult {
+	c := contrast.Within(ratio, ratio*0.97, ratio*1.03)
+	c.Base, c.Head, c.Unit, c.HigherIsBetter, c.Significant = base, base*ratio, m.UnitForPeople(), m.HigherIsBetter(), o == verdict.Fail
+	return verdict.MetricResult{
+		Case: caseName, Metric: m, Comparison: estimate.Comparison{Change: c, Pairs: 20},
+		SD: 0.04, MDE: 0.11, FailMargin: 0.05, PassMargin: 0.1, PWorse: 0.0004, PWorseRaw: 0.0001, PLess: 0.2, Outcome: o,
 	}
-	r := verdict.MetricResult{
-		Case: caseName, Metric: m, Unit: unit, N: 20, BaseMedian: n(base), HeadMedian: n(base * ratio), Ratio: n(ratio), Low: n(ratio * 0.97), High: n(ratio * 1.03),
-		Worse: n(worse), SD: 0.04, MDE: 0.11, FailMargin: 0.05, PassMargin: 0.1, PWorse: 0.0004, PWorseRaw: 0.0001, PLess: 0.2, Outcome: o,
-	}
-	return r
 }
 
 // The golden files show every table of a verdict. Their cases have a zero, unknown numbers, a single pair and a range
 // of five decades. One case is missing, and one verdict is empty.
 func TestGoldenTables(t *testing.T) {
 	nan := verdict.Number(math.NaN())
-	odd := metric("payload=0 batch=1", runrecord.P50, "ns", 0, 1, verdict.Inconclusive)
-	odd.Ratio, odd.Low, odd.High, odd.SD, odd.MDE, odd.PWorse, odd.PLess, odd.N = nan, nan, nan, nan, nan, nan, nan, 0
-	odd.Worse, odd.HeadMedian = nan, nan
-	one := metric("payload=256 batch=1", runrecord.P99, "ns", 9e5, 1.02, verdict.Pass)
-	one.N, one.SD, one.Low, one.High, one.Waived = 1, nan, nan, nan, true
+	odd := metric("payload=0 batch=1", runrecord.P50, 0, 1, verdict.Inconclusive)
+	odd.Ratio, odd.Low, odd.High, odd.Head, odd.Pairs = math.NaN(), math.NaN(), math.NaN(), math.NaN(), 0
+	odd.SD, odd.MDE, odd.PWorse, odd.PBetter, odd.PLess = nan, nan, nan, nan, nan
+	one := metric("payload=256 batch=1", runrecord.P99, 9e5, 1.02, verdict.Pass)
+	one.Pairs, one.SD, one.Low, one.High, one.Waived = 1, nan, math.NaN(), math.NaN(), true
 	two := verdict.Verdict{
-		Outcome: verdict.Fail, Look: 1, Looks: 1, Pairs: 20, Tests: 4, Level: 0.05, Alpha: 0.05, FailMargin: 0.05, PassMargin: 0.1,
+		Outcome: verdict.Fail, Pairs: 20, Tests: 4, Level: 0.05, Alpha: 0.05, FailMargin: 0.05, PassMargin: 0.1,
 		Reasons: about("payload=4096 batch=64", "%s", "delivered is 20.0 % lower [17.6, 22.4], n=20: significantly more than 4.8 % lower"),
 		Notes:   about("", "not judged: case \"payload=1024\" only in base (allowed by allow_missing)"),
 		Metrics: []verdict.MetricResult{
-			metric("payload=4096 batch=64", runrecord.DeliveredBytesPerSec, "B/s", 250e6, 0.8, verdict.Fail),
-			metric("payload=4096 batch=64", runrecord.CPUSecondsPerGB, "s/GB", 7.2, 1.01, verdict.Pass), one, odd,
+			metric("payload=4096 batch=64", runrecord.DeliveredBytesPerSec, 250e6, 0.8, verdict.Fail),
+			metric("payload=4096 batch=64", runrecord.CPUSecondsPerGB, 7.2, 1.01, verdict.Pass), one, odd,
 		},
-		Shown: []verdict.MetricResult{metric("payload=256 batch=1", runrecord.MaxLatency, "ns", 4e9, 1e-5, verdict.CannotJudge)},
+		Shown: []verdict.MetricResult{metric("payload=256 batch=1", runrecord.MaxLatency, 4e9, 1e-5, verdict.CannotJudge)},
 		Modes: []verdict.SlowModeResult{{Case: "payload=4096 batch=64", SlowTrials: verdict.SlowTrials{N: 20, Head: 6}, P: 0.01, Judged: true, Regression: true},
 			{Case: "payload=256 batch=1", SlowTrials: verdict.SlowTrials{N: 1}, P: nan}},
 		Dropped: []verdict.CaseDrops{{Case: "payload=256 batch=1", Pairs: 20, Dropped: 3, Head: verdict.ArmDrops{Invalid: 3, Reasons: map[string]int{"shortfall": 3}}},
 			{Case: "payload=4096 batch=64", Pairs: 20}},
 	}
-	finding := func(m verdict.MetricResult, f verdict.Separation, better verdict.Number) verdict.ArmMetric {
-		return verdict.ArmMetric{Result: m, PBetter: better, Finding: f}
-	}
+	worse, better := two, metric("payload=256 batch=1", runrecord.P50, 216e3, 0.83, verdict.Pass)
+	worse.Metrics = []verdict.MetricResult{metric("payload=256 batch=1", runrecord.P50, 180e3, 1.2, verdict.Fail)}
+	worse.Metrics[0].PBetter, better.PBetter, better.Improved, better.Significant = 1, 0.001, true, true
 	arms := verdict.ArmsVerdict{
-		Outcome: verdict.Fail, Arms: []string{"before", "fix", "reverted"}, Look: 1, Looks: 1, Pairs: 20, Tests: 12, Level: 0.05, Reasons: about("", "fix against before: p50 is worse"),
+		Outcome: verdict.Fail, Arms: []string{"before", "fix", "reverted"}, Pairs: 20, Tests: 12, Level: 0.05, Reasons: about("", "fix against before: p50 is worse"),
 		Comparisons: []verdict.Comparison{
-			{A: "before", B: "fix", Metrics: []verdict.ArmMetric{finding(metric("payload=256 batch=1", runrecord.P50, "ns", 180e3, 1.2, verdict.Fail), verdict.Worse, 1)}, Verdict: two},
-			{A: "before", B: "reverted", Metrics: []verdict.ArmMetric{finding(odd, verdict.Undecided, nan)}},
-			{A: "fix", B: "reverted", Metrics: []verdict.ArmMetric{finding(metric("payload=256 batch=1", runrecord.P50, "ns", 216e3, 0.83, verdict.Pass), verdict.Better, 0.001)}},
+			{A: "before", B: "fix", Verdict: worse},
+			{A: "before", B: "reverted", Verdict: verdict.Verdict{Metrics: []verdict.MetricResult{odd}}},
+			{A: "fix", B: "reverted", Verdict: verdict.Verdict{Metrics: []verdict.MetricResult{better}}},
 		},
 	}
 	nothing := verdict.Broken(verdict.Spec{}, os.ErrNotExist)
@@ -113,11 +111,11 @@ func TestTexts(t *testing.T) {
 	if err := json.Unmarshal([]byte("null"), &unknown); err != nil {
 		t.Fatal(err)
 	}
-	v := verdict.Verdict{Outcome: verdict.Inconclusive, Look: 1, Looks: 1, Pairs: 20, Tests: 2, Level: 0.05, Reasons: about("", "a|b <c>"), Notes: about("", "a note")}
-	m := verdict.MetricResult{Case: "payload=256", Metric: runrecord.P50, Unit: "ns", N: 20, BaseMedian: 150e3, HeadMedian: 165e3, Ratio: 1.1, Low: 1.05, High: 1.15,
-		Worse: 0.1, SD: 0.05, MDE: 0.12, PWorse: 0.03, PLess: unknown, Outcome: verdict.Inconclusive}
+	v := verdict.Verdict{Outcome: verdict.Inconclusive, Pairs: 20, Tests: 2, Level: 0.05, Reasons: about("", "a|b <c>"), Notes: about("", "a note")}
+	m := metric("payload=256", runrecord.P50, 150e3, 1.1, verdict.Inconclusive)
+	m.Low, m.High, m.SD, m.PLess = 1.05, 1.15, 0.05, unknown
 	v.Metrics = append(v.Metrics, m)
-	v.Shown = append(v.Shown, verdict.MetricResult{Case: "c", Metric: runrecord.MaxLatency, Unit: "ns", BaseMedian: unknown, HeadMedian: unknown, Ratio: unknown, Low: unknown, High: unknown, Worse: unknown, SD: unknown})
+	v.Shown = append(v.Shown, verdict.MetricResult{Case: "c", Metric: runrecord.MaxLatency, Comparison: estimate.Unknown(estimate.Pairs), SD: unknown})
 	var text, md bytes.Buffer
 	text.WriteString(verdicts.Of(gate.TwoArms{Verdict: &v}).Screen.Text(true))
 	for _, want := range []string{"INCONCLUSIVE after 20 pairs (exit code 3)", "  - a|b <c>", "150.0 -> 165.0 us", "+10.0 %", "[+5.0, +15.0]", "5.0 %", "n/a", "note       a note"} {

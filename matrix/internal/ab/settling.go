@@ -175,7 +175,7 @@ func nextCase(x *engine.Engine, thorough bool) int {
 	var cases []settle.Case
 	for i, name := range x.Arms.ReportedNames() {
 		isOpen := func(r verdict.MetricResult) bool {
-			return r.Case == name && r.N < x.Spec.MaxPairs && r.Outcome == verdict.Inconclusive
+			return r.Case == name && r.Pairs < x.Spec.MaxPairs && r.Outcome == verdict.Inconclusive
 		}
 		cases = append(cases, settle.Case{
 			Pairs:    max(0, x.Design.OpenPair(i)-1) / block,

@@ -59,7 +59,7 @@ func (c *Case) urgency(clock Clock) urgency {
 
 // looksChanged reports whether the main figure is better or worse by more than the middle between its margins.
 func (c *Case) looksChanged() bool {
-	return c.Main != nil && math.Abs(math.Log(float64(c.Main.Ratio))) > math.Log1p((c.Main.FailMargin+c.Main.PassMargin)/2)
+	return c.Main != nil && c.Main.Size() > math.Log1p((c.Main.FailMargin+c.Main.PassMargin)/2)
 }
 
 // cost is the time that the case will have had at its next chance of a decision. It counts half if there is a change to prove.

@@ -4,14 +4,17 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/judge/contrast"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/verdict"
 	_ "felix/internal/testkit/hermetic"
 )
 
 func TestNext(t *testing.T) {
-	measured := func(pairs, seconds int, ratio verdict.Number, outcome verdict.Outcome) Case {
+	measured := func(pairs, seconds int, ratio float64, outcome verdict.Outcome) Case {
 		return Case{Pairs: pairs, PairTime: time.Duration(seconds) * time.Second, Main: &verdict.MetricResult{
-			N: pairs, Ratio: ratio, Low: ratio - 0.02, High: ratio + 0.02, Outcome: outcome, FailMargin: 0.05, PassMargin: 0.1,
+			Comparison: estimate.Comparison{Change: contrast.Within(ratio, ratio-0.02, ratio+0.02), Pairs: pairs},
+			Outcome:    outcome, FailMargin: 0.05, PassMargin: 0.1,
 		}}
 	}
 	var (

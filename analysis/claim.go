@@ -104,6 +104,11 @@ func computeClaim(s *store.Session, records []*runrecord.Record, choice claim.Ch
 	if errors.As(err, new(claim.ChoiceError)) {
 		return nil, &cli.UsageError{Err: err, Hint: "choose one figure with --only, --metric or --arms"}
 	}
+	if err == nil && experiment != nil {
+		if tested, ok := input.GateOf(s).Tested(c.Base.Name, c.Head.Name, c.Base.Case.Key(), c.Metric); ok {
+			c.UseTest(tested)
+		}
+	}
 	return c, err
 }
 

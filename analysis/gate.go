@@ -17,7 +17,9 @@ import (
 	"felix/internal/cli"
 	"felix/internal/judge/explain"
 	"felix/internal/judge/gate"
+	"felix/internal/judge/rank"
 	"felix/internal/judge/verdict"
+	"felix/internal/show/ranks"
 	"felix/internal/show/verdicts"
 )
 
@@ -260,6 +262,9 @@ type junitText struct {
 // addVerdict appends the test for the gate as a whole.
 func (s *junitSuite) addVerdict(r gate.Result) {
 	outcome, reasons := r.Why()
+	if ranking, ok := r.(*rank.Ranking); ok {
+		reasons = ranks.Reasons(ranking)
+	}
 	s.add("verdict", verdicts.Of(r).Headline, outcome, strings.Join(reasons, "; "))
 }
 

@@ -13,6 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"felix/internal/judge/claim"
+	"felix/internal/judge/contrast"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
@@ -36,16 +38,90 @@ func drawnPairs(t *testing.T, rng *rand.Rand, within bool) (dir string, pairs in
 		return *r.Pair <= pairs
 	}).Dir
 	if within {
-		x, err := gate.ReadExperiment(dir)
+		changeExperiment(t, dir, func(x *gate.Experiment) { x.Within = 0.02 })
+	}
+	return dir, pairs
+}
+
+func changeExperiment(t *testing.T, dir string, change func(*gate.Experiment)) {
+	t.Helper()
+	x, err := gate.ReadExperiment(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	change(x)
+	if err := x.Write(dir); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// wantClaimed checks that the claims of head/base and base/head have the figures of want, and that no narrower interval verifies.
+func wantClaimed(t *testing.T, dir string, want exportedRatio) {
+	t.Helper()
+	for arms, figures := range map[string][]float64{
+		"head/base": {want.Ratio, want.Low, want.High},
+		"base/head": {1 / want.Ratio, 1 / want.High, 1 / want.Low},
+	} {
+		c, err := claim.Parse([]byte(flatOutput(t, "claim", dir, "--arms", arms)))
 		if err != nil {
 			t.Fatal(err)
 		}
-		x.Within = 0.02
-		if err := x.Write(dir); err != nil {
+		if diff := cmp.Diff(figures, append([]float64{*c.Ratio}, c.Interval...), cmpopts.EquateApprox(1e-8, 0)); diff != "" {
+			t.Errorf("the claim of %s differs: %s", arms, diff)
+		}
+		c.Interval = []float64{*c.Ratio, *c.Ratio}
+		text, err := c.Encode()
+		if err != nil {
 			t.Fatal(err)
 		}
+		if _, err := claim.Parse(text); err == nil {
+			t.Errorf("the claim of %s verifies with the interval %v", arms, c.Interval)
+		}
 	}
-	return dir, pairs
+}
+
+func TestRoundsOfARankingHaveOneInterval(t *testing.T) {
+	racetest.Heavy(t)
+	const draws = 24
+	rng, seen := rand.New(rand.NewPCG(5, 6)), map[verdict.Outcome]bool{}
+	for range draws {
+		dir, pairs := drawnPairs(t, rng, false)
+		changeExperiment(t, dir, func(x *gate.Experiment) { x.Kind = gate.KindRank })
+		var ranking struct {
+			Pairs []struct {
+				First            string
+				Finding          contrast.Finding
+				Outcome          verdict.Outcome
+				Ratio, Low, High float64
+			}
+		}
+		if err := json.Unmarshal([]byte(flatOutput(t, "gate", dir, "--format", "json")), &ranking); err != nil {
+			t.Fatal(err)
+		}
+		p := ranking.Pairs[0]
+		seen[p.Outcome] = true
+		apart, alike := p.Outcome == verdict.Fail, p.Outcome == verdict.Pass
+		if apart && p.Low < 1.05-1e-3 || !apart && p.Low > 1.05+1e-3 || alike && max(p.High, 1/p.Low) > 1.1+1e-3 {
+			t.Errorf("the interval contradicts the outcome: %+v", p)
+		}
+		for _, command := range []string{"gate", "report"} {
+			wantInFlat(t, command, plainOutput(t, command, dir), fmt.Sprintf("%.2f [%.2f, %.2f]", p.Ratio, p.Low, p.High))
+		}
+		want := exportedRatio{Metric: runrecord.P50, Finding: p.Finding, Ratio: p.Ratio, Low: p.Low, High: p.High}
+		rows, _ := agreedP50(t, strconv.Itoa(pairs), dir, "--by", "arm", "--against", p.First)
+		got := rows[0]
+		got.Key, got.Coverage, got.P = "", 0, 0
+		if diff := cmp.Diff(want, got, cmpopts.EquateApprox(1e-8, 0)); diff != "" {
+			t.Errorf("the ranking and the comparison differ: %s", diff)
+		}
+		if p.First == "head" {
+			want.Ratio, want.Low, want.High = 1/p.Ratio, 1/p.High, 1/p.Low
+		}
+		wantClaimed(t, dir, want)
+	}
+	if diff := cmp.Diff(map[verdict.Outcome]bool{verdict.Fail: true, verdict.Pass: true, verdict.Inconclusive: true}, seen); diff != "" {
+		t.Errorf("the draws lack an outcome: %s", diff)
+	}
 }
 
 func TestPairsHaveOneInterval(t *testing.T) {
@@ -86,6 +162,7 @@ func TestPairsHaveOneInterval(t *testing.T) {
 			}
 		}
 		wantInFlat(t, "the page", plainOutput(t, "report", dir), change.Span())
+		wantClaimed(t, dir, want)
 
 		rows, _ := agreedP50(t, strconv.Itoa(pairs), dir, "--by", "arm")
 		got := rows[0]
@@ -99,7 +176,7 @@ func TestPairsHaveOneInterval(t *testing.T) {
 				fmt.Sprintf("%d of %d trials of base and %d of %d of head", slow.Base, pairs, slow.Head, pairs))
 		}
 	}
-	if diff := cmp.Diff(map[string]bool{"better": true, "worse": true, "unclear": true, "slow": true}, seen); diff != "" {
+	if diff := cmp.Diff(map[string]bool{"better": true, "worse": true, "same": true, "unclear": true, "slow": true}, seen); diff != "" {
 		t.Errorf("the draws lack a finding: %s", diff)
 	}
 }

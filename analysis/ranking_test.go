@@ -15,6 +15,7 @@ import (
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/small/phrase"
 	"felix/internal/testkit/casetest"
 )
 
@@ -66,7 +67,7 @@ func TestRankingIsPrintedAgain(t *testing.T) {
 		if code != 1 || wordsOfAGate.Match(stdout.Bytes()) || wellFormed != nil && !wellFormed(stdout.Bytes()) {
 			t.Errorf("%s: exit code %d, want 1 for the fault\n%s%s", format, code, &stdout, &stderr)
 		}
-		wantAll(t, format, stdout.String(), "quick", "lossy", "lost messages", "storage=memory")
+		wantAll(t, format, stdout.String(), "quick", "lossy", "lost messages", phrase.Either(format == "json", `"aspect": "acks"`, "storage=memory"))
 	}
 }
 

@@ -59,6 +59,7 @@ type Comparison struct {
 
 	same        bool // see sameProgram
 	decided     bool // the intervals of the judged rows and the pools hold all at once
+	tested      bool // see takeTested
 	places      []place
 	found       evidence.Found
 	causes      string // of the faults of head

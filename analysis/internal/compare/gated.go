@@ -18,7 +18,7 @@ func (c *Comparison) Arms() (base, head string) {
 	return strings.TrimPrefix(c.Base.Label, ArmFactor+"="), strings.TrimPrefix(c.Head.Label, ArmFactor+"=")
 }
 
-// Gate is the gate of a session of matrix ab, with its verdict.
+// Gate is the gate or the ranking of a session with arms, with its result.
 type Gate struct {
 	Experiment *gate.Experiment
 	Result     gate.Result
@@ -139,7 +139,7 @@ func (c *Comparison) marginSuffix() string {
 
 // IntervalName is what a heading or a legend calls the intervals. Those of a gate have the levels of its tests.
 func (c *Comparison) IntervalName() string {
-	if c.countRows(func(r *Row) bool { return r.ofGate != nil }) > 0 {
+	if c.tested || c.countRows(func(r *Row) bool { return r.ofGate != nil }) > 0 {
 		return "interval"
 	}
 	return "95 % interval"

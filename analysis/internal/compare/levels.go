@@ -114,6 +114,7 @@ func compareLevels(session Side, rounds *effect.Rounds, groups []*group, factor,
 	c.notePromises(matched)
 	if tests == nil {
 		c.decide(rounds)
+		c.takeTested(session.Gate, baseLevel, headLevel)
 	} else {
 		c.decideBesideGate()
 	}

@@ -57,10 +57,10 @@ func Judge(resultsDir, name, gateFile string, say func(string, ...any)) (gate.Re
 	return gate.Judge(experiment, spec, records), nil
 }
 
-// GateOf returns the gate of s with its verdict, or nil if s has none.
+// GateOf returns the gate or the ranking of s with its result, or nil if s has none.
 func GateOf(s *store.Session) *compare.Gate {
 	experiment, err := gate.ReadExperiment(s.Dir)
-	if err != nil || experiment.Kind == gate.KindRank {
+	if err != nil {
 		return nil // as for a session of latencydemo --against
 	}
 	result, err := Judge("", s.Dir, "", func(string, ...any) {}) // whoever has read the records has told of their flaws

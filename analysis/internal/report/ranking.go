@@ -25,8 +25,7 @@ type StandingsRow struct {
 func addRanking(p *Page, r *rank.Ranking) {
 	p.Verdict, p.RunsFirst = withSymbols(ranks.Headline(r)), false
 	s := &Standings{}
-	_, reasons := r.Why()
-	for _, reason := range reasons {
+	for _, reason := range ranks.Reasons(r) {
 		s.Reasons = append(s.Reasons, withSymbols(reason)+".") // not capitalised, since it may begin with the name of a server
 	}
 	columns := ranks.Columns(r)

@@ -3,79 +3,61 @@ package claim
 import (
 	"math"
 
-	"felix/internal/judge/stat"
+	"felix/internal/judge/contrast"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 )
 
-// Answer is the outcome of trying to reproduce a claim.
-//
-// To reproduce a claim, the caller measures new pairs and passes them to Judge.
-type Answer int
-
-const (
-	Undecided Answer = iota // more pairs are needed
-	Reproduced
-	NotReproduced
-)
-
 // MaxPairs is the number of pairs after which an attempt to reproduce a claim gives up. Judge may be called after each pair, and
-// measuring stops at the first answer other than Undecided.
+// measuring stops at the first answer other than Unclear.
 const MaxPairs = verdict.DefaultMaxPairs
 
 const (
 	// margin is the maximum relative difference at which two ratios count as equivalent.
 	margin = 0.10
 	// maxErrorRate limits the probability of a wrong answer, however often Judge is called. It applies both
-	// to NotReproduced when the true ratio is inside the range and to Reproduced when it is outside.
+	// to a difference when the true ratio is inside the range and to Same when it is outside.
 	maxErrorRate = 0.05
 )
 
-// Judge tests whether the ratio of a new measurement lies within c.Range.
-// Both claims must have a base.
-func (c *Claim) Judge(remeasured *Claim) Answer {
+// Judge says how the ratio of a new measurement stands against c.Range: it is the Same inside, and Better or Worse outside. It gives
+// remeasured the interval of that test. Both claims must have a base.
+func (c *Claim) Judge(remeasured *Claim) contrast.Finding {
+	// Being inside the range takes both ends, so each may use the full error rate. Being outside takes one, which gets half of it.
+	remeasured.Sequential = &Levels{Within: maxErrorRate, Differs: maxErrorRate / 2}
+	claimed := c.Change().Ratio
+	e := remeasured.comparison(claimed)
+	here := e
+	here.Base, here.Ratio, here.Low, here.High = e.Base/claimed, e.Ratio*claimed, e.Low*claimed, e.High*claimed
+	remeasured.store(here)
+
 	low, high := c.Range()
-	test := stat.NewSequence(remeasured.pairs().Changes())
-
-	// Being inside the range requires both tests to be significant, so each may use the full error rate.
-	if max(test.Above(math.Log(low)), test.Below(math.Log(high))) <= maxErrorRate {
-		return Reproduced
+	if here.Low >= low && here.High <= high {
+		return contrast.Same
 	}
-	// Being outside requires only one of the tests, so each gets half of it.
-	if min(test.FarBelow(math.Log(low)), test.FarAbove(math.Log(high))) <= maxErrorRate/2 {
-		return NotReproduced
-	}
-	return Undecided
+	e.Significant = here.High < low || here.Low > high
+	return e.Finding()
 }
 
-// Range returns the range of ratios that count as reproducing the claim: the margin on either side
-// of the claimed ratio, widened if necessary to include the claim's confidence interval.
-// The claim must have a base.
+// Range returns the ratios that count as reproducing a claim with a base: those within the margin of its ratio, or within its interval.
 func (c *Claim) Range() (low, high float64) {
-	low, high = marginAround(*c.Ratio)
-	if hasInterval := len(c.Interval) == 2; hasInterval {
-		low = min(low, c.Interval[0])
-		high = max(high, c.Interval[1])
+	change := c.Change()
+	low, high = change.Ratio/(1+margin), change.Ratio*(1+margin)
+	if math.IsNaN(change.Low) {
+		return low, high
 	}
-	return low, high
+	return min(low, change.Low), max(high, change.High)
 }
 
-// Vague reports whether the claim's interval is so wide that a difference as large as the margin
-// could go unnoticed.
+// Vague reports whether the claim's interval is so wide that a difference as large as the margin could go unnoticed.
 func (c *Claim) Vague() bool {
-	if c.Ratio == nil {
+	if c.Base == nil {
 		return false
 	}
-	low, high := c.Range()
-	marginLow, marginHigh := marginAround(*c.Ratio)
-	return low < marginLow || high > marginHigh
-}
-
-// marginAround returns the range of ratios that are equivalent to ratio: 1.82 to 2.2 for 2.
-func marginAround(ratio float64) (low, high float64) {
-	return ratio / (1 + margin), ratio * (1 + margin)
+	change := c.Change()
+	return max(change.High/change.Ratio, change.Ratio/change.Low) > 1+margin
 }
 
 // Obstacle says why the new measurement cannot judge c, or returns "" if it can. It may have been made in another way, or without

@@ -3,6 +3,7 @@ package claim
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -11,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"felix/internal/judge/contrast"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
 	"felix/internal/plan/workload"
@@ -31,7 +34,9 @@ type Claim struct {
 
 	N        int       `json:"n"`        // number of pairs, or of trials if there is no base
 	Ratio    *float64  `json:"ratio"`    // Hodges-Lehmann estimate of head / base; null without a base
-	Interval []float64 `json:"interval"` // 95 % confidence interval of the ratio or median; null if N is too small
+	Interval []float64 `json:"interval"` // of the ratio or median; null if N is too small
+	// Sequential is set if the interval is that of a sequential test, which has ended the measuring. Any other is a 95 % interval.
+	Sequential *Levels `json:"sequential,omitempty"`
 
 	// Unequal describes how the delivery guarantees of the two sides differ. It is empty if the guarantees match.
 	Unequal string `json:"unequal,omitempty"`
@@ -43,6 +48,12 @@ type Claim struct {
 	Method     runrecord.Method `json:"method,omitempty"`
 	MeasuredAt time.Time        `json:"measured_at"`
 	Session    string           `json:"session"` // directory of the trial records, relative to the claim's directory
+}
+
+// Levels are the arguments of estimate.Comparison.Sequential.
+type Levels struct {
+	Within  float64 `json:"within"`
+	Differs float64 `json:"differs"`
 }
 
 // Side holds the configuration and the results of head or base.
@@ -130,7 +141,7 @@ func (c *Claim) compute() {
 	if c.Base == nil {
 		c.computeMedian()
 	} else {
-		c.computeRatio()
+		c.store(c.comparison(1))
 	}
 }
 
@@ -142,21 +153,51 @@ func (c *Claim) computeMedian() {
 	}
 }
 
-func (c *Claim) computeRatio() {
-	e := c.pairs().Estimate()
-	c.Base.Median, c.Head.Median, c.Ratio = e.Base, e.Head, optional.Number(e.Ratio)
+// comparison returns what the values of a claim with a base give, if those of base are multiplied by scale.
+func (c *Claim) comparison(scale float64) estimate.Comparison {
+	var pairs pairing.Values
+	for i, head := range c.Head.Values {
+		pairs.Add(pairing.Value{Figure: scale * c.Base.Values[i]}, pairing.Value{Figure: head})
+	}
+	e := pairs.Estimate()
+	if e.HigherIsBetter = c.Metric.HigherIsBetter(); c.Sequential != nil {
+		return e.Sequential(c.Sequential.Within, c.Sequential.Differs)
+	}
+	return e
+}
+
+// store sets the figures of a claim with a base.
+func (c *Claim) store(e estimate.Comparison) {
+	c.Base.Median, c.Head.Median, c.Ratio, c.Interval = e.Base, e.Head, optional.Number(e.Ratio), nil
 	if e.Enough {
 		c.Interval = []float64{e.Low, e.High}
 	}
 }
 
-// pairs returns the values of a claim that has a base.
-func (c *Claim) pairs() *pairing.Values {
-	var pairs pairing.Values
-	for i, head := range c.Head.Values {
-		pairs.Add(pairing.Value{Figure: c.Base.Values[i]}, pairing.Value{Figure: head})
+// Change returns the stored figures of a claim with a base.
+func (c *Claim) Change() contrast.Change {
+	change := contrast.By(*c.Ratio)
+	if len(c.Interval) == 2 {
+		change.Low, change.High = c.Interval[0], c.Interval[1]
 	}
-	return &pairs
+	change.Base, change.Head, change.Unit = c.Base.Median, c.Head.Median, c.Unit
+	change.HigherIsBetter, change.Significant = c.Metric.HigherIsBetter(), change.ExcludesOne()
+	return change
+}
+
+// UseTest gives a claim with a base the interval of the test that its session has made of the same figure. If the claim has other
+// values than the test, as of trials that share a server process, it takes only the levels.
+func (c *Claim) UseTest(tested estimate.Comparison) {
+	within, differs, sequential := tested.Levels()
+	if !sequential || !tested.Enough {
+		return
+	}
+	c.Sequential = &Levels{within, differs}
+	e := c.comparison(1)
+	if e.Pairs == tested.Pairs && nearlyEqual(e.Ratio, tested.Ratio) {
+		e.Low, e.High = min(e.Low, tested.Low), max(e.High, tested.High)
+	}
+	c.store(e)
 }
 
 // check validates the claim by recomputing its figures from the raw values.
@@ -175,6 +216,9 @@ func (c *Claim) check() error {
 		if headN != baseN {
 			return fmt.Errorf("%d values of head and %d of base: want pairs", headN, baseN)
 		}
+	}
+	if l := c.Sequential; l != nil && (c.Base == nil || min(l.Within, l.Differs) <= 0 || l.Within+l.Differs >= 1) {
+		return errors.New("sequential: want a base, and two levels above 0 whose sum is below 1")
 	}
 	want := c.recomputed()
 	if !c.hasFiguresOf(want) {
@@ -213,7 +257,7 @@ func (c *Claim) hasFiguresOf(want *Claim) bool {
 	switch {
 	case c.Unit != want.Unit || c.N != want.N:
 		return false
-	case !slices.EqualFunc(c.Interval, want.Interval, nearlyEqual):
+	case !slices.EqualFunc(c.Interval, want.Interval, nearlyEqual) && !c.widens(want):
 		return false
 	case (c.Ratio == nil) != (want.Ratio == nil):
 		return false
@@ -223,6 +267,13 @@ func (c *Claim) hasFiguresOf(want *Claim) bool {
 		return false
 	}
 	return nearlyEqual(c.Head.Median, want.Head.Median)
+}
+
+// widens reports whether c has a sequential interval that holds that of want. A gate widens one to a margin that it has not ruled out.
+func (c *Claim) widens(want *Claim) bool {
+	const rounding = 1 + 1e-9
+	return c.Sequential != nil && len(c.Interval) == 2 && len(want.Interval) == 2 &&
+		c.Interval[0] > 0 && c.Interval[0] <= want.Interval[0]*rounding && want.Interval[1] <= c.Interval[1]*rounding
 }
 
 // nearlyEqual compares two figures, allowing for rounding differences between processors.

@@ -32,11 +32,11 @@ type Comparison struct {
 	// Allowance takes effect with the next call of AtRisk.
 	Allowance Allowance
 
-	log       logRatio
-	logs      []float64     // of head/base in each pair
-	narrowest stat.Interval // which the interval holds at any risk
-	byRanks   bool          // the interval is still narrowest
-	differs   float64       // see Sequential; 0 for any other interval
+	log             logRatio
+	logs            []float64     // of head/base in each pair
+	narrowest       stat.Interval // which the interval holds at any risk
+	byRanks         bool          // the interval is still narrowest
+	within, differs float64       // see Sequential; differs is 0 for any other interval
 }
 
 // Unknown returns a comparison without a ratio.

@@ -28,8 +28,13 @@ func (c Comparison) Sequential(within, differs float64) Comparison {
 	if c.Enough = high-low < math.Inf(1); !c.Enough {
 		low, high = math.NaN(), math.NaN()
 	}
-	c.differs = differs
+	c.within, c.differs = within, differs
 	return c.with(stat.Interval{Low: math.Exp(low), High: math.Exp(high), Coverage: 1 - within - differs})
+}
+
+// Levels returns those of Sequential, if the interval comes from there.
+func (c Comparison) Levels() (within, differs float64, ok bool) {
+	return c.within, c.differs, c.differs > 0
 }
 
 // sequentialP returns the p-value of "there is a change", with the correction that the interval has.

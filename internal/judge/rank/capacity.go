@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"felix/internal/judge/bottleneck"
+	"felix/internal/judge/contrast"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
@@ -31,13 +32,7 @@ func (r *Ranking) byCapacity() {
 	r.listPairs()
 	for i := range r.Pairs {
 		p := &r.Pairs[i]
-		p.Ratio, p.Finding = compareCapacities(r.Servers[p.first].Main, r.Servers[p.second].Main, r.Margin())
-		if p.first == 0 {
-			r.Servers[p.second].Ratio = p.Ratio
-		}
-	}
-	if len(r.Ranked()) > 0 {
-		r.Servers[0].Ratio.Estimate = 1
+		p.compareCapacities(r.Servers[p.first].Main, r.Servers[p.second].Main, r.Margin())
 	}
 	r.assignRanks()
 }
@@ -61,9 +56,7 @@ func (s *Server) addCapacity(found *store.Capacity, tail runrecord.Metric) {
 		within = append(within, where(s.trials, (*runrecord.Record).HasFault)...)
 	}
 	s.addFindings(within)
-	if spoilt := where(s.trials, func(t *runrecord.Record) bool { return !pairing.IsValid(t) && !t.HasFault() }); len(spoilt) > 0 {
-		s.SetAside = causesText(spoilt, len(s.trials))
-	}
+	s.SetAside = s.spoilt(where(s.trials, func(t *runrecord.Record) bool { return !pairing.IsValid(t) && !t.HasFault() }))
 }
 
 func (s *Server) standingInSearch(found *store.Capacity) (_ Standing, reason string) {
@@ -78,23 +71,22 @@ func (s *Server) standingInSearch(found *store.Capacity) (_ Standing, reason str
 	case found.MsgsPerSec != nil:
 		return Ranked, ""
 	case slices.ContainsFunc(s.trials, showsServer):
-		return NoCapacity, cmp.Or(optional.OrZero(found.LimitingCause), found.Overloaded, "every trial has missed it")
+		return NoCapacity, cmp.Or(optional.OrZero(found.LimitingCause), found.Overloaded)
 	}
-	return Unmeasured, cmp.Or(s.SetAside, "no trial shows whether it keeps the limit")
+	return Unmeasured, ""
 }
 
 // compareCapacities has only the two intervals to go by. They must lie apart by the margin, which is stricter than a test.
-func compareCapacities(first, second Figure, margin verdict.Margin) (Ratio, verdict.Separation) {
-	ratio := Ratio{Estimate: second.Median / first.Median, Interval: Interval{Low: second.Low / first.High, High: second.High / first.Low}}
-	low, high := float64(ratio.Low), float64(ratio.High) // every comparison with an unknown bound is false
+func (p *Pair) compareCapacities(first, second Figure, margin verdict.Margin) {
+	p.Change = contrast.Within(second.Median/first.Median, second.Low/first.High, second.High/first.Low)
+	p.HigherIsBetter, p.Enough, p.Margin, p.Significant = true, true, margin.Pass, p.ExcludesOne()
 	unbounded := func(f Figure) bool { return math.IsNaN(float64(f.Low+f.High)) && !f.AtLeast }
-	switch {
-	case high*(1+margin.Fail) < 1:
-		return ratio, verdict.Apart
-	case low*(1+margin.Pass) > 1 && high < 1+margin.Pass:
-		return ratio, verdict.Alike
-	case unbounded(first) || unbounded(second):
-		return ratio, verdict.TooFew
+	switch { // every comparison with an unknown bound is false
+	case p.High*(1+margin.Fail) < 1:
+		p.Outcome = verdict.Fail
+	case p.IsWithin(margin.Pass):
+		p.Outcome = verdict.Pass
+	case !unbounded(first) && !unbounded(second):
+		p.Outcome = verdict.Inconclusive
 	}
-	return ratio, verdict.Undecided
 }

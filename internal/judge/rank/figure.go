@@ -38,18 +38,6 @@ type Figure struct {
 // Known reports whether the figure was measured.
 func (f Figure) Known() bool { return optional.Finite(float64(f.Median)) }
 
-// Ratio is the figure of one server divided by that of another.
-type Ratio struct {
-	Estimate verdict.Number `json:"estimate"` // NaN if it is unknown
-	Interval
-}
-
-var unknownRatio = Ratio{Estimate: unknown, Interval: Interval{Low: unknown, High: unknown}}
-
-func intervalOf(iv stat.Interval) Interval {
-	return Interval{Low: verdict.Number(iv.Low), High: verdict.Number(iv.High), Range: iv.Coverage < stat.Confidence}
-}
-
 // figureOf is like bycase.MeasuredCase.Figure, but counts every trial even if they share a server process. That process is what is ranked.
 func figureOf(m runrecord.Metric, trials []*runrecord.Record) Figure {
 	var values, unobscured []float64
@@ -66,7 +54,10 @@ func figureOf(m runrecord.Metric, trials []*runrecord.Record) Figure {
 		values = unobscured
 	}
 	median, interval, _ := stat.MedianInterval(values, stat.Confidence)
-	return Figure{Metric: m, Median: verdict.Number(median), Interval: intervalOf(interval), N: len(values), Obscured: obscured, Reported: reported && len(values) > 0}
+	return Figure{
+		Metric: m, Median: verdict.Number(median), N: len(values), Obscured: obscured, Reported: reported && len(values) > 0,
+		Interval: Interval{Low: verdict.Number(interval.Low), High: verdict.Number(interval.High), Range: interval.Coverage < stat.Confidence},
+	}
 }
 
 // tailOf returns the latency that goes with the main metric of the case, or "" if there is none.
@@ -95,7 +86,7 @@ func (a Anomaly) Tally() runrecord.Tally {
 
 // addFigures sets all figures but the main one, and the provisos.
 func (s *Server) addFigures(tail runrecord.Metric) {
-	s.Provisos = proviso.Of(s.counted...)
+	s.Counted, s.Provisos = len(s.counted), proviso.Of(s.counted...)
 	if s.Bottleneck = bottleneck.OfAll(s.counted); len(s.counted) == 0 { // as when it has fallen behind
 		s.Bottleneck = bottleneck.OfAll(s.trials)
 	}

@@ -2,10 +2,12 @@ package rank
 
 import (
 	"cmp"
+	"encoding/json"
 	"maps"
 	"math"
 	"slices"
 
+	"felix/internal/judge/contrast"
 	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
@@ -13,20 +15,33 @@ import (
 	"felix/internal/record/runrecord"
 )
 
-// Pair compares two servers, of which the first has the better figure.
+// Pair compares two servers, of which the first has the better figure and is the base.
 type Pair struct {
-	First   string             `json:"first"`
-	Second  string             `json:"second"`
-	Ratio   Ratio              `json:"ratio"` // second/first
-	Finding verdict.Separation `json:"finding"`
+	First  string `json:"first"`
+	Second string `json:"second"`
+
+	estimate.Comparison `json:"-"`
+
 	// P is the p-value of "the second is worse by more than the margin", corrected for all pairs. A ranking by capacity has none.
 	P verdict.Number `json:"p"`
+	// Outcome is Fail if that is shown, and Pass if each would pass a gate against the other. It is CannotJudge if no values of so
+	// few trials could have shown a difference.
+	Outcome verdict.Outcome `json:"outcome"`
 	// Slow is set if one of the two has more slow trials than the other.
 	Slow *SlowExcess `json:"slow,omitempty"`
 	// RoundsNeeded is set if the two seem to differ, but the rounds were too few to prove it. So many are likely to do.
 	RoundsNeeded int `json:"rounds_needed,omitempty"`
 
 	first, second int // in Ranking.Servers
+}
+
+// MarshalJSON adds the ratio, its interval and the finding.
+func (p Pair) MarshalJSON() ([]byte, error) {
+	type fields Pair
+	return json.Marshal(struct {
+		fields
+		contrast.JSON
+	}{fields(p), p.JSON()})
 }
 
 // SlowExcess counts slow trials with Server as head, and Other as base.
@@ -36,8 +51,11 @@ type SlowExcess struct {
 	verdict.SlowTrials
 }
 
-// IsOpen reports whether the data show neither a difference nor that there is none.
-func (p Pair) IsOpen() bool { return p.Finding == verdict.TooFew || p.Finding == verdict.Undecided }
+// IsApart reports whether the two may get different ranks.
+func (p Pair) IsApart() bool { return p.Outcome == verdict.Fail }
+
+// IsOpen reports whether the data show neither a difference beyond the margins nor that there is none.
+func (p Pair) IsOpen() bool { return !p.IsApart() && p.Outcome != verdict.Pass }
 
 // MaxRounds is the number of rounds, without the warm-up, after which a ranking gives up telling servers apart.
 const MaxRounds = 20
@@ -64,6 +82,19 @@ func (r *Ranking) PairsWithin(rank int) []Pair {
 	return slices.DeleteFunc(slices.Clone(r.Pairs), func(p Pair) bool { return r.Servers[p.first].Rank != rank || r.Servers[p.second].Rank != rank })
 }
 
+// Between returns the comparison of two servers in the rounds that both have run, if they are Ranked by those.
+func (r *Ranking) Between(base, head string) (c estimate.Comparison, ok bool) {
+	for _, p := range r.Pairs {
+		switch {
+		case p.First == base && p.Second == head:
+			c = p.Comparison
+		case p.First == head && p.Second == base:
+			c = p.Swapped()
+		}
+	}
+	return c, c.Pairs > 0
+}
+
 // Margin returns the margins of the main metric.
 func (r *Ranking) Margin() verdict.Margin {
 	if own, ok := r.Spec.Margins[r.Metric]; ok {
@@ -77,15 +108,16 @@ func (r *Ranking) listPairs() {
 	ranked := r.Ranked()
 	for i := range ranked {
 		for k := i + 1; k < len(ranked); k++ {
-			r.Pairs = append(r.Pairs, Pair{First: ranked[i].Name, Second: ranked[k].Name, first: i, second: k, P: unknown, Finding: verdict.TooFew})
+			r.Pairs = append(r.Pairs, Pair{First: ranked[i].Name, Second: ranked[k].Name, first: i, second: k, P: unknown})
 		}
 	}
 }
 
-// comparePairs tests every two servers that are Ranked, and sets their ratios to the first.
-func (r *Ranking) comparePairs() {
+// comparePairs tests every two servers that are Ranked. Their interval is that of the test. With a goal it is Wilcoxon's, as in a gate,
+// because then its width ends the measuring.
+func (r *Ranking) comparePairs(hasGoal bool) {
 	r.listPairs()
-	fail := math.Log1p(r.Margin().Fail)
+	fail := r.Margin().Fail
 	var samples []sample
 	for _, s := range r.Ranked() {
 		samples = append(samples, sampleOf(r.Metric, s.counted))
@@ -93,41 +125,46 @@ func (r *Ranking) comparePairs() {
 	var raw []float64
 	for _, p := range r.Pairs {
 		first, second := samples[p.first], samples[p.second]
-		raw = append(raw, pWorse(second, first, fail), pWorse(first, second, fail))
+		raw = append(raw, pWorse(second, first, math.Log1p(fail)), pWorse(first, second, math.Log1p(fail)))
 	}
 	corrected := stat.Holm(raw)
 	for i := range r.Pairs {
 		p := &r.Pairs[i]
-		p.P = verdict.Number(corrected[2*i])
-		r.decide(p, samples[p.first], samples[p.second])
-		if p.first == 0 {
-			r.Servers[p.second].Ratio = p.Ratio
+		first, second := samples[p.first], samples[p.second]
+		c := estimate.OfPairs(estimate.Pairs, differences(second, first, worst, worst))
+		if c.HigherIsBetter = r.Metric.HigherIsBetter(); c.HigherIsBetter {
+			c = c.Swapped()
 		}
-	}
-	if len(r.Ranked()) > 0 {
-		r.Servers[0].Ratio.Estimate = 1
+		apart, level := corrected[2*i] <= r.Spec.Alpha, r.Spec.Alpha/float64(r.Tests())
+		if apart && raw[2*i] > 0 { // Holm's method has demanded less of it
+			level = r.Spec.Alpha * raw[2*i] / corrected[2*i]
+		}
+		if !hasGoal {
+			c = c.Sequential(r.Spec.Alpha, level)
+		}
+		p.Comparison, p.P = c, verdict.Number(corrected[2*i])
+		p.Margin, p.Significant = r.Margin().Pass, apart || c.Significant && !r.Servers[p.second].Main.Obscured
+		r.decide(p, first, second)
 	}
 }
 
-// decide completes a pair that has its p-value. Two servers are alike if each would pass a gate against the other.
+// decide completes a pair that has its interval and its p-value.
 func (r *Ranking) decide(p *Pair, first, second sample) {
 	const tenfold = math.Ln10
-	a, b := &r.Servers[p.first], &r.Servers[p.second]
-	e, pass := valuesOf(r.Metric, a, b).Estimate(), math.Log1p(r.Margin().Pass)
-	p.Ratio = Ratio{verdict.Number(e.Ratio), intervalOf(e.Bounds())}
+	a, b, pass := &r.Servers[p.first], &r.Servers[p.second], math.Log1p(r.Margin().Pass)
 	p.Slow = cmp.Or(slowExcess(r.Metric, a, b), slowExcess(r.Metric, b, a))
 	gaps := differences(second, first, best, worst)
 	closeness := verdict.Closeness{
 		Margin: r.Margin(), P: verdict.Number(max(pWithin(second, first, pass), pWithin(first, second, pass))),
-		Change: estimate.OfPairs(estimate.Pairs, differences(second, first, worst, worst)).Size(), N: len(gaps), Exhausted: r.Rounds >= r.Spec.MaxPairs,
+		Change: p.Size(), N: len(gaps), Exhausted: r.Rounds >= r.Spec.MaxPairs,
 	}
 	switch {
 	case float64(p.P) <= r.Spec.Alpha:
-		p.Finding = verdict.Apart
+		p.Outcome = verdict.Fail
 	case r.Spec.Passes(closeness) && (p.Slow == nil || !p.Slow.HoldOpen()):
-		p.Finding = verdict.Alike
+		p.Outcome = verdict.Pass
 	case bestP(len(gaps), tenfold)*float64(r.Tests()) <= r.Spec.Alpha:
-		p.Finding, p.RoundsNeeded = verdict.Undecided, r.roundsNeeded(gaps)
+		p.Outcome, p.RoundsNeeded = verdict.Inconclusive, r.roundsNeeded(gaps)
 	}
 }
 

@@ -8,10 +8,13 @@ import (
 	"slices"
 
 	"felix/internal/judge/bottleneck"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/proviso"
 	"felix/internal/judge/verdict"
+	"felix/internal/plan/workload"
+	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/enum"
 )
@@ -32,10 +35,10 @@ type Ranking struct {
 	// Conditions has a sentence for each way in which the servers were not run alike.
 	Conditions []string `json:"conditions,omitempty"`
 
-	Unequal []string `json:"unequal,omitempty"` // a sentence for each way in which the guarantees differ
-	Trials  int      `json:"trials"`            // of all servers, with the warm-up
-	Noisy   int      `json:"noisy"`             // those among them in which other programs used the machine
-	Problem string   `json:"problem,omitempty"` // why the records cannot be ranked at all
+	Unequal []Inequality `json:"unequal,omitempty"`
+	Trials  int          `json:"trials"`            // of all servers, with the warm-up
+	Noisy   int          `json:"noisy"`             // those among them in which other programs used the machine
+	Problem string       `json:"problem,omitempty"` // why the records cannot be ranked at all
 
 	// Settled says that measuring may end. Until then, more rounds could change the ranks.
 	Settled bool `json:"-"`
@@ -53,13 +56,17 @@ type Server struct {
 	// Provisional says that the rank is shared only because there are too few trials to show any difference.
 	Provisional bool     `json:"provisional,omitempty"`
 	Standing    Standing `json:"standing"`
-	Reason      string   `json:"reason,omitempty"` // why it is not Ranked
+	Reason      string   `json:"reason,omitempty"`  // what the session has stored on why it is not Ranked
+	Faults      *Spoilt  `json:"faults,omitempty"`  // the trials that blame it
+	Missing     float64  `json:"missing,omitempty"` // the share of its messages that the main figure leaves out
+	Counted     int      `json:"counted"`           // the trials that give the figures
 
 	Main   Figure `json:"main"`
 	Tail   Figure `json:"tail"`
 	CPU    Figure `json:"cpu"`
 	Memory Figure `json:"memory"`
-	Ratio  Ratio  `json:"ratio"` // of Main to that of the first server
+
+	Ratio estimate.Comparison `json:"-"` // of Main to that of the first server, as in their Pair
 
 	Threads string `json:"threads,omitempty"` // see unvaried.Side.ThreadsText
 
@@ -70,14 +77,40 @@ type Server struct {
 	Promise   *runrecord.Promise `json:"promise"`
 	Changed   []string           `json:"changed,omitempty"` // see runrecord.Config
 	Limits    []HeldLimit        `json:"limits,omitempty"`
-	SetAside  string             `json:"set_aside,omitempty"` // the trials that give no figure and do not blame it
+	SetAside  *Spoilt            `json:"set_aside,omitempty"` // the trials that give no figure and do not blame it
 	Warnings  string             `json:"warnings,omitempty"`
 
-	Arm *gate.Arm `json:"-"`
+	Arm    *gate.Arm       `json:"-"`
+	System workload.System `json:"-"`
 
 	trials  []*runrecord.Record // all of them
 	counted []*runrecord.Record // those that give the figures
 	faulty  []*runrecord.Record // those that blame it
+}
+
+// Spoilt counts some of a server's trials that are not valid.
+type Spoilt struct {
+	Causes []finding.Cause `json:"causes"`
+	Trials int             `json:"trials"`
+	Of     int             `json:"of"`
+	First  string          `json:"first"` // the reason of the first
+	// Excused says that the server fell behind, but only in the warm-up or on a noisy machine.
+	Excused bool `json:"excused,omitempty"`
+}
+
+// spoilt returns nil if there are no such trials.
+func (s *Server) spoilt(trials []*runrecord.Record) *Spoilt {
+	if len(trials) == 0 {
+		return nil
+	}
+	count := &Spoilt{Trials: len(trials), Of: len(s.trials)}
+	_, count.First = trials[0].Why()
+	for _, t := range trials {
+		if cause, _ := t.Why(); !slices.Contains(count.Causes, cause) {
+			count.Causes = append(count.Causes, cause)
+		}
+	}
+	return count
 }
 
 // Standing says whether a server is ranked by its figure, or else why it comes last. Servers are listed in this order.
@@ -118,7 +151,7 @@ func Of(x *gate.Experiment, records []*runrecord.Record) *Ranking {
 	case x.ByCapacity:
 		r.byCapacity()
 	default:
-		err = r.byRounds()
+		err = r.byRounds(x.Within > 0)
 	}
 	if err != nil {
 		r.Problem, r.Servers, r.Settled = err.Error(), nil, true
@@ -132,10 +165,10 @@ func Of(x *gate.Experiment, records []*runrecord.Record) *Ranking {
 }
 
 func newServer(arm *gate.Arm, records []*runrecord.Record) Server {
-	s := Server{Name: arm.Name, Arm: arm, Ratio: unknownRatio}
+	s := Server{Name: arm.Name, Arm: arm, Ratio: estimate.Unknown(estimate.Pairs)}
 	s.trials = where(records, func(t *runrecord.Record) bool { return t.Arm != nil && *t.Arm == arm.Name })
 	for _, t := range s.trials {
-		s.Promise = cmp.Or(s.Promise, t.Promise)
+		s.System, s.Promise = t.Case.System, cmp.Or(s.Promise, t.Promise)
 	}
 	if t := s.described(); t != nil {
 		s.Changed = t.Config.Changed
@@ -163,9 +196,17 @@ func (r *Ranking) Ranked() []Server {
 // two servers that cannot be told apart never get different ranks, even if that joins two others that can.
 func (r *Ranking) assignRanks() {
 	ranked := r.Ranked()
+	for _, p := range r.Pairs {
+		if p.first == 0 {
+			ranked[p.second].Ratio = p.Comparison
+		}
+	}
+	if len(ranked) > 0 {
+		ranked[0].Ratio.Ratio = 1
+	}
 	rank := 0
 	for i := range ranked {
-		joined := func(p Pair) bool { return p.first < i && p.second >= i && p.Finding != verdict.Apart }
+		joined := func(p Pair) bool { return p.first < i && p.second >= i && !p.IsApart() }
 		if !slices.ContainsFunc(r.Pairs, joined) {
 			rank = i + 1
 		}
@@ -176,7 +217,7 @@ func (r *Ranking) assignRanks() {
 		if s.Standing != Ranked && s.Standing != Unmeasured {
 			s.Rank = len(ranked) + 1
 		}
-		s.Provisional = slices.ContainsFunc(r.Pairs, func(p Pair) bool { return p.Finding == verdict.TooFew && ranked[p.first].Rank == s.Rank })
+		s.Provisional = slices.ContainsFunc(r.Pairs, func(p Pair) bool { return p.Outcome == verdict.CannotJudge && ranked[p.first].Rank == s.Rank })
 	}
 }
 
@@ -191,6 +232,14 @@ func (r *Ranking) IsOut(server string) bool {
 func (r *Ranking) ExitCode() int {
 	return evidence.ExitCode(evidence.Measuring, r.weight(), r.answer())
 }
+
+// Why implements gate.Result. Package ranks words the reasons.
+func (r *Ranking) Why() (verdict.Outcome, []string) {
+	return evidence.Decide(r.weight(), r.answer()), nil
+}
+
+// Evidence returns nothing: those faults are counted for a base and a head.
+func (r *Ranking) Evidence() verdict.Faults { return nil }
 
 func (r *Ranking) weight() evidence.Weight {
 	if slices.ContainsFunc(r.Servers, func(s Server) bool { return s.Standing == Faulty || s.Standing == Overloaded }) {
@@ -207,7 +256,7 @@ func (r *Ranking) answer() evidence.Outcome {
 	}
 	lacksFigure := func(s Server) bool { return s.Provisional || s.Standing == Unmeasured || s.Standing == NoCapacity }
 	switch {
-	case len(r.Servers) == 0 || slices.ContainsFunc(r.Servers, lacksFigure) || r.missesGoal():
+	case len(r.Servers) == 0 || slices.ContainsFunc(r.Servers, lacksFigure) || r.Within.IsMissed():
 		return evidence.CannotJudge
 	case hasLimit(evidence.Fail):
 		return evidence.Fail
@@ -215,6 +264,16 @@ func (r *Ranking) answer() evidence.Outcome {
 		return evidence.CannotJudge
 	}
 	return evidence.Pass
+}
+
+// NamesOf returns the names of the servers that match.
+func NamesOf(servers []Server, matches func(*Server) bool) (names []string) {
+	for i := range servers {
+		if matches(&servers[i]) {
+			names = append(names, servers[i].Name)
+		}
+	}
+	return names
 }
 
 func where(records []*runrecord.Record, matches func(*runrecord.Record) bool) []*runrecord.Record {

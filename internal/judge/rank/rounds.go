@@ -1,7 +1,6 @@
 package rank
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -11,7 +10,6 @@ import (
 	"felix/internal/judge/stat"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
-	"felix/internal/small/phrase"
 )
 
 // maxMissingShare is the part of its messages from which a server that may drop them is not ranked by latency. From there on,
@@ -19,7 +17,7 @@ import (
 const maxMissingShare = 0.01
 
 // byRounds ranks servers that have all run the same load, once in each round.
-func (r *Ranking) byRounds() error {
+func (r *Ranking) byRounds(hasGoal bool) error {
 	r.Metric = r.Case.ComparedMetrics()[0]
 	mostTrials := 0
 	for i := range r.Servers {
@@ -30,18 +28,24 @@ func (r *Ranking) byRounds() error {
 		s.Main = figureOf(r.Metric, s.counted)
 		s.addFigures(tailOf(&r.Case))
 		s.addFindings(slices.Concat(where(s.trials, pairing.IsValid), s.faulty))
+		if s.Faults = s.spoilt(s.faulty); s.Faults == nil {
+			s.Reason = s.Arm.Dropped
+		}
+		if r.leavesOutMissing() {
+			s.Missing = s.missingShare()
+		}
 		mostTrials = max(mostTrials, s.Main.N)
 	}
 	for i := range r.Servers {
 		s := &r.Servers[i]
-		s.Standing, s.Reason = r.standingOf(s, mostTrials)
+		s.Standing = standingOf(s, mostTrials)
 		if s.Standing == Ranked || s.Standing == Dropping {
 			s.holdLimits(r.Spec.Limits)
 		}
 	}
 	r.sort()
 	r.Rounds = r.completeRounds()
-	r.comparePairs()
+	r.comparePairs(hasGoal)
 	r.assignRanks()
 	r.Settled = r.isSettled()
 	return nil
@@ -49,7 +53,7 @@ func (r *Ranking) byRounds() error {
 
 func isWarmUp(t *runrecord.Record) bool { return *t.Pair == 0 }
 
-// sortTrials finds the trials that count and those that blame the server, and describes the others.
+// sortTrials finds the trials that count and those that blame the server, and counts the others.
 func (s *Server) sortTrials() error {
 	if len(s.trials) == 0 {
 		return nil
@@ -67,13 +71,13 @@ func (s *Server) sortTrials() error {
 	}
 	s.counted = where(s.trials, func(t *runrecord.Record) bool { return pairing.IsValid(t) && !isWarmUp(t) })
 	s.faulty = where(s.trials, (*runrecord.Record).HasFault)
-	excused := ""
-	if len(s.faulty) > 0 && len(where(s.faulty, isExcusable)) == len(s.faulty) {
-		s.faulty, excused = nil, " (it fell behind only in the warm-up or on a noisy machine)"
+	excused := len(s.faulty) > 0 && len(where(s.faulty, isExcusable)) == len(s.faulty)
+	if excused {
+		s.faulty = nil
 	}
-	setAside := where(s.trials, func(t *runrecord.Record) bool { return !pairing.IsValid(t) && !slices.Contains(s.faulty, t) })
-	if len(setAside) > 0 {
-		s.SetAside = causesText(setAside, len(s.trials)) + excused
+	s.SetAside = s.spoilt(where(s.trials, func(t *runrecord.Record) bool { return !pairing.IsValid(t) && !slices.Contains(s.faulty, t) }))
+	if s.SetAside != nil {
+		s.SetAside.Excused = excused
 	}
 	return nil
 }
@@ -87,34 +91,19 @@ func isExcusable(t *runrecord.Record) bool {
 
 func fellBehind(t *runrecord.Record) bool { return t.MainFinding().Cause() == finding.CauseBehind }
 
-// causesText returns "crash in 2 of 7 trials; first: ..." for some trials that are not valid.
-func causesText(trials []*runrecord.Record, of int) string {
-	var causes []string
-	for _, t := range trials {
-		cause, _ := t.Why()
-		causes = append(causes, string(cause))
-	}
-	_, first := trials[0].Why()
-	return fmt.Sprintf("%s in %d of %s; first: %s", phrase.List(phrase.Distinct(causes)), len(trials), phrase.Count(of, "trial"), first)
-}
-
 // standingOf decides whether the server is ranked. One with less than half of the most trials is not, or it would tie with all.
-func (r *Ranking) standingOf(s *Server, mostTrials int) (_ Standing, reason string) {
+func standingOf(s *Server, mostTrials int) Standing {
 	switch {
 	case len(s.faulty) > 0 && len(where(s.faulty, fellBehind)) == len(s.faulty):
-		return Overloaded, causesText(s.faulty, len(s.trials))
+		return Overloaded
 	case len(s.faulty) > 0:
-		return Faulty, causesText(s.faulty, len(s.trials))
-	case s.Arm.Dropped != "":
-		return Unmeasured, s.Arm.Dropped
-	case len(s.counted) > 0 && s.Main.N == 0:
-		return Unmeasured, "its trials have not measured the " + r.Metric.Info().PlainName
-	case s.Main.N == 0 || 2*s.Main.N < mostTrials:
-		return Unmeasured, cmp.Or(s.SetAside, "it has "+phrase.Count(s.Main.N, "trial")+" after the warm-up")
-	case r.leavesOutMissing() && s.missingShare() >= maxMissingShare:
-		return Dropping, fmt.Sprintf("%s of them never arrived, and its latency is that of the rest", phrase.Share(100*s.missingShare()))
+		return Faulty
+	case s.Arm.Dropped != "" || s.Main.N == 0 || 2*s.Main.N < mostTrials:
+		return Unmeasured
+	case s.Missing >= maxMissingShare:
+		return Dropping
 	}
-	return Ranked, ""
+	return Ranked
 }
 
 // leavesOutMissing reports whether the main metric describes only the messages that have arrived.

@@ -9,6 +9,7 @@ import (
 
 	"felix/internal/judge/rank"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/ranks"
 	"felix/internal/testkit/casetest"
 )
 
@@ -29,7 +30,7 @@ func TestSpeedCheckChangesNoRank(t *testing.T) {
 	for _, r := range records {
 		r.Speed = nil
 	}
-	if diff := cmp.Diff(rank.Of(experiment(servers...), records).Pairs, got.Pairs, cmp.AllowUnexported(rank.Pair{})); diff != "" {
-		t.Errorf("pairs (-without a speed +with one):\n%s", diff)
+	if diff := cmp.Diff(ranks.Screen(rank.Of(experiment(servers...), records)).Text(true), ranks.Screen(got).Text(true)); diff != "" {
+		t.Errorf("(-without a speed +with one):\n%s", diff)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"felix/internal/judge/pairing"
-	"felix/internal/small/enum"
 )
 
 // ArmsVerdict is the result of benchmarking two or more versions of a program against each other. The
@@ -225,27 +224,4 @@ type Comparison struct {
 	A       string  `json:"a"`
 	B       string  `json:"b"`
 	Verdict Verdict `json:"verdict"`
-}
-
-// Separation says how two arms stand in one metric, by tests against its margins. A ranking puts the better arm first, and so
-// has Apart in place of Worse and Better.
-type Separation uint8
-
-const (
-	Undecided Separation = iota // neither a difference nor equivalence is statistically significant
-	Worse                       // the second arm is worse than the first by more than the fail margin
-	Better                      // the second arm is better than the first by more than the fail margin
-	Alike                       // the arms differ by less than the pass margin
-	Apart                       // the arms differ by more than the fail margin
-	TooFew                      // no values of so few trials could have shown a difference
-)
-
-var separationTexts = enum.Names[Separation]{"undecided", "worse", "better", "alike", "apart", "too few trials"}
-
-func (s Separation) String() string { return separationTexts.Name(s) }
-
-func (s Separation) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
-
-func (s *Separation) UnmarshalText(text []byte) error {
-	return separationTexts.SetField("finding", s, string(text))
 }

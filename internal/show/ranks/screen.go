@@ -52,15 +52,15 @@ func winner(r *rank.Ranking) string {
 
 // Screen lays out the ranking for a terminal.
 func Screen(r *rank.Ranking) display.Screen {
-	_, reasons := r.Why()
+	reasons := Reasons(r)
 	s := display.Screen{Headline: Headline(r), Remarks: Remarks(r), Details: []display.Table{pairsTable(r)}}
 	if code := r.ExitCode(); code != 0 {
 		s.Headline += fmt.Sprintf(" (exit code %d)", code)
 	}
 	s.Reasons = reasons
 	if len(r.Unequal) > maxUnequalLines { // they must not crowd out the other reasons
-		rest := strings.Join(r.Unequal[maxUnequalLines-1:], ". Also ")
-		s.Reasons = slices.Concat(r.Unequal[:maxUnequalLines-1], []string{rest}, reasons[len(r.Unequal):])
+		rest := strings.Join(reasons[maxUnequalLines-1:len(r.Unequal)], ". Also ")
+		s.Reasons = slices.Concat(reasons[:maxUnequalLines-1], []string{rest}, reasons[len(r.Unequal):])
 	}
 	s.Table, s.Second = tables(r)
 	return s
@@ -70,8 +70,7 @@ const maxUnequalLines = 3
 
 // Comment returns the headline, the reasons and the ranks in Markdown.
 func Comment(r *rank.Ranking) string {
-	_, reasons := r.Why()
-	return display.Screen{Headline: Headline(r), Reasons: reasons, Table: table(r, Columns(r))}.Markdown()
+	return display.Screen{Headline: Headline(r), Reasons: Reasons(r), Table: table(r, Columns(r))}.Markdown()
 }
 
 // Remarks returns what belongs below the table.
@@ -93,7 +92,10 @@ func Remarks(r *rank.Ranking) []display.Remark {
 	add("slow", slowTrials(r))
 	add("anomalies", eachServer(r, anomalyCounts))
 	add("warning", eachServer(r, func(s *rank.Server) string { return s.Warnings }))
-	add("set aside", eachServer(r, func(s *rank.Server) string { return phrase.Either(s.SetAside == s.Reason, "", s.SetAside) }))
+	add("set aside", eachServer(r, func(s *rank.Server) string {
+		text := spoiltText(s.SetAside)
+		return phrase.Either(s.Standing != rank.Ranked && text == whyLast(r, s), "", text)
+	}))
 	if names := rank.NamesOf(r.Ranked(), func(s *rank.Server) bool { return s.Arm.OneProcess }); len(names) > 0 {
 		add("note", "one process served all trials of "+phrase.List(names)+", and another start may differ")
 	}
@@ -175,7 +177,7 @@ func ties(r *rank.Ranking) (sentences []string) {
 		text := phrase.List(rank.NamesOf(ranked, func(s *rank.Server) bool { return s.Rank == shared }))
 		var apart []string
 		for _, p := range within {
-			if p.Finding == verdict.Apart {
+			if p.IsApart() {
 				apart = append(apart, p.First+" is better than "+p.Second)
 			}
 		}
@@ -251,13 +253,17 @@ func legend(r *rank.Ranking) string {
 	return strings.Join(parts, "; ")
 }
 
+var pairOutcomes = map[verdict.Outcome]string{
+	verdict.Fail: "apart", verdict.Pass: "alike", verdict.Inconclusive: "undecided", verdict.CannotJudge: "too few trials",
+}
+
 func pairsTable(r *rank.Ranking) display.Table {
-	t := display.Table{Key: "servers", Header: []string{"ratio [95 %]", "p", "finding"}}
+	t := display.Table{Key: "servers", Header: []string{"ratio [interval]", "p", "finding", "ranks"}}
 	if r.Objective == "" && len(r.Pairs) > 0 {
 		t.Title = fmt.Sprintf("tests: p is corrected for %d tests (Holm), which share the level %.3g", r.Tests(), r.Spec.Alpha)
 	}
 	for _, p := range r.Pairs {
-		columns := []string{ratioWithInterval(p.Ratio), phrase.PValue(float64(p.P)), p.Finding.String()}
+		columns := []string{ratioWithInterval(p.Comparison), phrase.PValue(float64(p.P)), string(p.Finding()), pairOutcomes[p.Outcome]}
 		t.Rows = append(t.Rows, display.Row{Case: p.Second + " / " + p.First, Columns: columns})
 	}
 	return t

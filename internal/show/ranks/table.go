@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/rank"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
@@ -90,26 +91,25 @@ func figureText(f rank.Figure, unit phrase.Unit, withInterval bool) string {
 	}
 	text := phrase.Either(f.AtLeast, ">=", "") + unit.Number(float64(f.Median))
 	if withInterval {
-		text += intervalText(f.Interval, unit.Number)
+		text += intervalText(float64(f.Low), float64(f.High), f.Range, unit.Number)
 	}
 	return bycase.Figure{Obscured: f.Obscured, Reported: f.Reported}.Marked(text)
 }
 
-// intervalText returns " [170, 195]", or "" if both bounds are unknown. A star marks a Range.
-func intervalText(iv rank.Interval, number func(float64) string) string {
+// intervalText returns " [170, 195]", or "" if both bounds are unknown. A star marks the range of too few trials.
+func intervalText(low, high float64, isRange bool, number func(float64) string) string {
 	bound := func(v float64) string { return phrase.Either(optional.Finite(v), number(v), "?") }
-	low, high := float64(iv.Low), float64(iv.High)
 	if !optional.Finite(low) && !optional.Finite(high) {
 		return ""
 	}
-	return fmt.Sprintf(" [%s, %s]%s", bound(low), bound(high), phrase.Either(iv.Range, "*", ""))
+	return fmt.Sprintf(" [%s, %s]%s", bound(low), bound(high), phrase.Either(isRange, "*", ""))
 }
 
-func ratioWithInterval(r rank.Ratio) string {
-	if !optional.Finite(float64(r.Estimate)) {
+func ratioWithInterval(c estimate.Comparison) string {
+	if !optional.Finite(c.Ratio) {
 		return nothing
 	}
-	return ratioNumber(float64(r.Estimate)) + intervalText(r.Interval, ratioNumber)
+	return ratioNumber(c.Ratio) + intervalText(c.Low, c.High, !c.Enough, ratioNumber)
 }
 
 func ratioNumber(v float64) string {

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/contrast"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
 	"felix/internal/plan/workload"
@@ -69,6 +71,14 @@ func (f figure) compare(pairs []*pairing.Pair) runrecord.PairedMetric {
 		CaseSpread:  optional.Number(stat.Spread(caseValues)),
 		ProbeSpread: optional.Number(stat.Spread(probeValues)),
 	}
+}
+
+// comparisonOf reads back what compare has stored.
+func comparisonOf(m *runrecord.PairedMetric) estimate.Comparison {
+	c := estimate.Comparison{Pairs: m.N, Coverage: optional.OrNaN(m.Coverage)}
+	c.Change = contrast.Within(optional.OrNaN(m.Ratio), optional.OrNaN(m.Low), optional.OrNaN(m.High))
+	c.Base, c.Head, c.Unit, c.Enough = optional.OrNaN(m.Probe), optional.OrNaN(m.Case), m.Unit, c.Coverage >= stat.Confidence
+	return c
 }
 
 // oneWay returns the figure of a trial. That of a round trip is halved, because the case measures one way only.

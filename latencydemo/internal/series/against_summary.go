@@ -3,6 +3,7 @@ package series
 import (
 	"fmt"
 	"io"
+	"math"
 	"slices"
 
 	"felix/internal/judge/bycase"
@@ -70,7 +71,7 @@ func (p pairedPage) addHeadline(f figure, m *runrecord.PairedMetric, provisos pr
 	if m.N == 0 {
 		return
 	}
-	ratio := percent(*m.Ratio) + " of " + p.probe.String() + intervalText(m)
+	ratio := percent(m) + " of " + p.probe.String() + intervalText(m)
 	text := fmt.Sprintf("%s: %s, n=%s", f.Label, p.mediansText(f, m), phrase.Count(m.N, "pair"))
 	p.Verdict(display.Good, "valid", provisos.After(ratio), "%s", leftOut(p.invalidPairs(), "pair")+text)
 }
@@ -93,7 +94,7 @@ func (p pairedPage) addFigure(f figure, m *runrecord.PairedMetric) {
 		}
 		return
 	}
-	text := fmt.Sprintf("%8s%-18s  %s", percent(*m.Ratio), intervalText(m), p.mediansText(f, m))
+	text := fmt.Sprintf("%8s%-18s  %s", percent(m), intervalText(m), p.mediansText(f, m))
 	if p.verbose || m.N != p.result.Pairs {
 		text += fmt.Sprintf("   n=%d", m.N)
 	}
@@ -128,8 +129,9 @@ func (p pairedPage) mediansText(f figure, m *runrecord.PairedMetric) string {
 	if f.Kind == runrecord.CostMetric {
 		number = phrase.Digits
 	}
-	ratio, ofProbe := *m.Ratio, *m.Probe/f.Export.Divisor
-	text := fmt.Sprintf("case %s  %s %s %s", number(ratio*ofProbe), p.probe, number(ofProbe), f.Export.Unit)
+	c := comparisonOf(m)
+	ofProbe := c.Base / f.Export.Divisor
+	text := fmt.Sprintf("case %s  %s %s %s", number(c.Ratio*ofProbe), p.probe, number(ofProbe), f.Export.Unit)
 	if f.roundTrip {
 		text += " (half the round trip)"
 	}
@@ -139,20 +141,22 @@ func (p pairedPage) mediansText(f figure, m *runrecord.PairedMetric) string {
 	return text
 }
 
-func percent(ratio float64) string { return fmt.Sprintf("%.1f %%", 100*ratio) }
+func percent(m *runrecord.PairedMetric) string {
+	return fmt.Sprintf("%.1f %%", 100*comparisonOf(m).Ratio)
+}
 
 // intervalText formats the ratio's confidence interval in percent, such as " [96.2, 104.2]".
 // It returns "" for a single pair.
 func intervalText(m *runrecord.PairedMetric) string {
-	if m.Coverage == nil {
+	c := comparisonOf(m)
+	if math.IsNaN(c.Coverage) {
 		return ""
 	}
-	star := phrase.Either(tooFewPairs(*m), "*", "")
-	return fmt.Sprintf(" [%.1f, %.1f]%s", *m.Low*100, *m.High*100, star)
+	return fmt.Sprintf(" [%.1f, %.1f]%s", c.Low*100, c.High*100, phrase.Either(c.Enough, "", "*"))
 }
 
 // tooFewPairs reports whether there are too few pairs for a 95 % confidence interval. The interval
 // in m is then simply the range of the observed ratios.
 func tooFewPairs(m runrecord.PairedMetric) bool {
-	return m.Coverage != nil && *m.Coverage < stat.Confidence
+	return comparisonOf(&m).Coverage < stat.Confidence
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"felix/internal/judge/rank"
-	"felix/internal/judge/verdict"
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -117,6 +116,5 @@ func capacitiesAreClear(current *rank.Ranking) bool {
 		narrow := s.Main.High <= widestInterval*s.Main.Low // false for an unknown end
 		return s.Standing == rank.NoCapacity || s.Standing == rank.Ranked && !narrow
 	}
-	isOpen := func(p rank.Pair) bool { return p.Finding != verdict.Apart && p.Finding != verdict.Alike }
-	return len(current.Pairs) > 0 && !slices.ContainsFunc(current.Servers, isVague) && !slices.ContainsFunc(current.Pairs, isOpen)
+	return len(current.Pairs) > 0 && !slices.ContainsFunc(current.Servers, isVague) && !slices.ContainsFunc(current.Pairs, rank.Pair.IsOpen)
 }

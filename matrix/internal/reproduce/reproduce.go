@@ -9,6 +9,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/judge/claim"
+	"felix/internal/judge/contrast"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
 	"felix/internal/machine/host"
@@ -41,9 +42,9 @@ type reproduction struct {
 	experiment *engine.Engine // measures the pairs; set by prepare
 	demands    []string       // what the user must allow; see claim.Claim.Demands
 
-	measured *claim.Claim // the figure measured on this machine; nil until there are enough pairs
-	answer   claim.Answer // whether measured confirms claimed
-	obstacle string       // why the claim cannot be judged on this machine; "" if it can
+	measured *claim.Claim     // the figure measured on this machine; nil until there are enough pairs
+	answer   contrast.Finding // of measured against claimed
+	obstacle string           // why the claim cannot be judged on this machine; "" if it can
 }
 
 // Command runs matrix reproduce and returns the exit code.
@@ -162,7 +163,7 @@ func (r *reproduction) judge(pairs int) (stop bool) {
 		return true
 	}
 	r.answer = r.claimed.Judge(measured)
-	if r.answer == claim.Undecided {
+	if r.answer == contrast.Unclear {
 		x.Logf("%d pairs: %s, not decided yet", pairs, measured.Figure())
 		return false
 	}
@@ -243,9 +244,9 @@ func (r *reproduction) conclusion() (text string, code int) {
 	low, high := r.claimed.Range()
 	found, inRange := "the ratio here is "+r.measured.Figure(), fmt.Sprintf("between %.3f and %.3f", low, high)
 	switch r.answer {
-	case claim.Reproduced:
+	case contrast.Same:
 		return fmt.Sprintf("REPRODUCED: %s; at level 0.05, it lies %s", found, inRange), cmd.ExitOK
-	case claim.NotReproduced:
+	case contrast.Better, contrast.Worse:
 		return fmt.Sprintf("NOT REPRODUCED: %s; at level 0.05, it does not lie %s", found, inRange), cmd.ExitFailed
 	default:
 		return fmt.Sprintf("UNDECIDED: %s; that shows neither that it lies %s, nor that it does not", found, inRange), exitClaimNotJudged

@@ -87,7 +87,7 @@ func TestExplain(t *testing.T) {
 		{"--slow results/old", 0, "analysis explain --slow results/profiled"},
 		{"--slow results/old", 0, "next       env GOGC=50 latencydemo "},
 		{"--format md", 0, "- **where** broker ingress"},
-		{"--format json", 0, `"schema": "felix.explain/1"`},
+		{"--format json", 0, `"schema": "felix.explain/2"`},
 		{"results/old results/new", 2, "has 2 different builds or arms"},
 		{"results/grid", 2, "grid: no record could be read"},
 		{"a b c", 2, "3 arguments are too many"},

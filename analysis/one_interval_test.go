@@ -124,6 +124,32 @@ func TestRoundsOfARankingHaveOneInterval(t *testing.T) {
 	}
 }
 
+// wantExplained checks that the explanation of a gate has that gate's p50, and no other.
+func wantExplained(t *testing.T, dir string, gated contrast.Change, pairs int, finding contrast.Finding) {
+	t.Helper()
+	type effect struct {
+		Metric runrecord.Metric
+		N      int
+		contrast.JSON
+	}
+	var x struct{ Cells []struct{ Effects []effect } }
+	if err := json.Unmarshal([]byte(plainOutput(t, "explain", dir, "--format", "json")), &x); err != nil {
+		t.Fatal(err)
+	}
+	want := effect{runrecord.P50, pairs, gated.JSON()}
+	want.Finding = finding
+	if diff := cmp.Diff(want, x.Cells[0].Effects[0]); diff != "" {
+		t.Errorf("the gate and its explanation differ: %s", diff)
+	}
+	for _, format := range []string{"text", "md"} {
+		text := strings.Join(strings.Fields(plainOutput(t, "explain", dir, "--format", format)), " ")
+		stated := figures(`p50 (?:is )?(# % \w+(?: \[[^\]]*\])?)`).FindAllStringSubmatch(strings.ReplaceAll(text, `\`, ""), -1)
+		if len(stated) != 1 || stated[0][1] != gated.String() {
+			t.Errorf("want p50 once, as %s, in:\n%s", gated, text)
+		}
+	}
+}
+
 func TestPairsHaveOneInterval(t *testing.T) {
 	racetest.Heavy(t)
 	const draws = 24
@@ -161,6 +187,7 @@ func TestPairsHaveOneInterval(t *testing.T) {
 				}
 			}
 		}
+		wantExplained(t, dir, change, pairs, want.Finding)
 		wantInFlat(t, "the page", plainOutput(t, "report", dir), change.Span())
 		wantClaimed(t, dir, want)
 

@@ -213,8 +213,8 @@ func checkSessions(t *testing.T, base, head string, trials int) contrast.Finding
 				Metric  runrecord.Metric
 				Finding string
 				Ratio   float64
-				Low     float64 `json:"ratio_low"`
-				High    float64 `json:"ratio_high"`
+				Low     float64
+				High    float64
 			}
 		}
 	}
@@ -230,7 +230,7 @@ func checkSessions(t *testing.T, base, head string, trials int) contrast.Finding
 	for _, c := range explained.Cells {
 		for _, e := range c.Effects {
 			if e.Metric == runrecord.P50 {
-				got = append(got, fmt.Sprint(exportedRatio{Ratio: e.Ratio, Low: e.Low, High: e.High}.asChartLabel(), e.Finding == "moved"))
+				got = append(got, fmt.Sprint(exportedRatio{Ratio: e.Ratio, Low: e.Low, High: e.High}.asChartLabel(), contrast.Finding(e.Finding).Differs()))
 			}
 		}
 	}

@@ -28,7 +28,7 @@ func (x *Explanation) Answer(failed bool) []Paragraph {
 	}
 	c := x.named(0)
 	effect := c.leadingEffect()
-	if improved := effect != nil && !effect.worse(); c.CauseSentence() == "" || failed && improved {
+	if improved := effect != nil && !effect.LooksWorse(); c.CauseSentence() == "" || failed && improved {
 		return nil
 	}
 	load := []string{casekey.ParseKey(c.Name).Without("cpus", "awake", workload.LoneFactor).String()}

@@ -7,6 +7,7 @@ import (
 
 	"felix/internal/judge/bottleneck"
 	"felix/internal/judge/causes"
+	"felix/internal/judge/contrast"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
@@ -20,7 +21,7 @@ import (
 func (c *Case) findCauses(t *Trials, numCases int) {
 	effect := c.mainEffect()
 	percentile := runrecord.P50
-	if effect.Metric == runrecord.P99 && effect.significant() {
+	if effect.Metric == runrecord.P99 && effect.Established {
 		percentile = runrecord.P99
 	}
 	stages := t.compareStages(percentile, t.minStageDelta(effect))
@@ -31,7 +32,7 @@ func (c *Case) findCauses(t *Trials, numCases int) {
 	switch {
 	case t.Sessions != nil:
 		c.explainSessions(effect, stages, counters, t.Sessions.Places)
-	case effect.significant():
+	case effect.Established:
 		c.explainEffect(effect, stages, counters)
 		c.listRest(slices.Concat(stages, counters))
 	default:
@@ -82,13 +83,13 @@ func (c *Case) mainEffect() *Effect {
 	return best
 }
 
-// clearerThan prefers a significant effect. Between effects with the same Finding, it prefers the
+// clearerThan prefers a significant effect. Otherwise it prefers the
 // higher signal-to-noise ratio, or between sessions the earlier one, as their comparison does.
 func (e *Effect) clearerThan(other *Effect) bool {
-	if e.Finding == other.Finding {
+	if e.Established == other.Established {
 		return !e.apart && e.signalToNoise > other.signalToNoise
 	}
-	return e.significant()
+	return e.Established
 }
 
 // candidates returns copies of the changes that could account for the effect. A latency is the sum
@@ -106,11 +107,11 @@ func (c *Case) candidates(stages, counters []Change) []Change {
 // likelyPlaces returns the candidates that changed significantly and can explain the effect, the
 // most likely first. It overwrites candidates.
 func (c *Case) likelyPlaces(effect *Effect, candidates []Change) []Change {
-	changed := slices.DeleteFunc(candidates, func(x Change) bool { return !x.significant() })
+	changed := slices.DeleteFunc(candidates, func(x Change) bool { return !x.Significant })
 	if c.Throughput {
 		return causesOfRate(effect, changed)
 	}
-	if effect.significant() {
+	if effect.Established {
 		slices.SortStableFunc(changed, byDelta) // the largest part of the effect first
 	} else {
 		slices.SortStableFunc(changed, bySignalToNoise)
@@ -124,10 +125,10 @@ func (c *Case) listRest(all []Change) {
 		if slices.ContainsFunc(c.Where, x.SamePlace) {
 			continue
 		}
-		switch x.Finding {
-		case Moved:
+		switch x.Finding() {
+		case contrast.Better, contrast.Worse:
 			c.Moved = append(c.Moved, x)
-		case Same:
+		case contrast.Same:
 			c.Same = append(c.Same, x)
 		default:
 			c.Unclear = append(c.Unclear, x)
@@ -151,7 +152,7 @@ func causesOfRate(effect *Effect, significant []Change) []Change {
 	causes := slices.DeleteFunc(significant, func(c Change) bool {
 		// Allocations cost CPU time, so they cannot make processors idle. If processors are idle,
 		// extra allocations are a side effect of full queues.
-		sideEffect := idle && c.quantity.topicOrName() == allocations
+		sideEffect := idle && c.Topic() == allocations
 		return sideEffect || !c.explains(effect)
 	})
 	slices.SortStableFunc(causes, byCausalOrder)
@@ -164,15 +165,15 @@ func causesOfRate(effect *Effect, significant []Change) []Change {
 // of these two factors add up to the log ratio of the rate. For example, if the rate halves and
 // 0.6 times as many processors are busy, idling accounts for log 0.6 / log 0.5 = 74 % of the effect.
 func comesFromIdling(effect *Effect, significant []Change) bool {
-	if !effect.significant() || !effect.Metric.HigherIsBetter() {
+	if !effect.Established || !effect.Metric.HigherIsBetter() {
 		return false
 	}
 	i := slices.IndexFunc(significant, func(c Change) bool { return c.quantity.name == busyCPUs })
 	if i < 0 {
 		return false
 	}
-	busyLogRatio := math.Log(float64(significant[i].Ratio))
-	rateLogRatio := math.Log(float64(effect.Ratio))
+	busyLogRatio := math.Log(significant[i].Ratio)
+	rateLogRatio := math.Log(effect.Ratio)
 	return busyLogRatio/rateLogRatio > 0.5
 }
 
@@ -181,23 +182,19 @@ func (c *Change) explains(effect *Effect) bool {
 	if c.quantity.slower == onlySymptom {
 		return false
 	}
-	if !effect.significant() {
+	if !effect.Established {
 		return true // there is no effect to contradict
 	}
-	if c.worse() != effect.worse() {
+	if c.LooksWorse() != effect.LooksWorse() {
 		return false
 	}
-	if !optional.Finite(float64(c.Ratio)) || !optional.Finite(float64(effect.Ratio)) {
+	if c.AsMeasured || effect.AsMeasured || math.IsNaN(effect.least) {
 		return true // the sizes cannot be compared
 	}
 	// The change must be at least as large as the effect: twice as many packets can make a system
 	// at most twice as slow.
-	smallestEffect := min(sizeOfRatio(effect.RatioLow), sizeOfRatio(effect.RatioHigh))
-	return sizeOfRatio(c.Ratio) >= smallestEffect
+	return c.Size() >= effect.least
 }
-
-// sizeOfRatio measures how far a ratio is from 1, so that doubling and halving have the same size.
-func sizeOfRatio(ratio Number) float64 { return math.Abs(math.Log(float64(ratio))) }
 
 // byCausalOrder orders changes from cause to effect.
 func byCausalOrder(a, b Change) int {
@@ -258,7 +255,7 @@ func (t *Trials) compareStages(percentile runrecord.Metric, minDelta float64) []
 			minDelta: minDelta,
 		}
 		change := compare(q, s)
-		change.percentile = percentile.Label()
+		change.Percentile = percentile
 		changes = append(changes, change)
 	}
 	allowForMachine(changes)
@@ -273,10 +270,10 @@ func (t *Trials) minStageDelta(effect *Effect) float64 {
 		return 0
 	}
 	const shareOfLatency, shareOfEffect = 0.01, 0.03
-	if !effect.isLatency() {
+	if !effect.IsLatency() {
 		return shareOfLatency * medianOf(t.Base, runrecord.P50.Value) / 1e3
 	}
-	latencyNs := float64(effect.Base)
+	latencyNs := effect.Base
 	effectNs := math.Abs(float64(effect.Delta))
 	return max(shareOfLatency*latencyNs, shareOfEffect*effectNs) / 1e3
 }

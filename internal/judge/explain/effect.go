@@ -1,109 +1,142 @@
 package explain
 
 import (
-	"fmt"
+	"encoding/json"
 	"math"
 	"slices"
 
+	"felix/internal/judge/contrast"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
-	"felix/internal/small/optional"
-	"felix/internal/small/phrase"
 )
 
-// keepOneEstimate derives the difference from the ratio, which must be known. If a gate has proved the change, both become the
-// gate's, although the explanation may have further pairs.
-func (e *Effect) keepOneEstimate(judged []verdict.MetricResult) {
-	e.setJudged(judged)
-	if r := e.judged; e.proved() {
-		e.N, e.Base, e.Head, e.Ratio, e.RatioLow, e.RatioHigh = r.Pairs, Number(r.Base), Number(r.Head), Number(r.Ratio), Number(r.Low), Number(r.High)
-	}
-	e.Delta, e.DeltaLow, e.DeltaHigh = e.Base*(e.Ratio-1), e.Base*(e.RatioLow-1), e.Base*(e.RatioHigh-1)
+// Effect is the change of one result, such as the median latency. If a gate or a comparison of sessions has judged the result,
+// the estimate, the interval, the finding and N are theirs.
+type Effect struct {
+	Metric runrecord.Metric `json:"metric"`
+	Change
+
+	// Established says that a cause is looked for: an earlier test has proved the change, or all pairs show it at the risk of an
+	// explanation, which is less than that of a gate.
+	Established bool `json:"established"`
+	// ConfirmedBy is the number of all pairs, if it takes further pairs than the N of the gate to establish the change.
+	ConfirmedBy int `json:"confirmed_by,omitempty"`
+
+	Gated bool `json:"-"` // a gate has judged the result
+
+	proved, failed bool    // the gate has shown that the change exceeds its margin; and that for the worse
+	least          float64 // the smallest Size that the change is likely to have; NaN if unknown
 }
 
-func (e *Effect) setJudged(judged []verdict.MetricResult) {
-	if i := slices.IndexFunc(judged, func(r verdict.MetricResult) bool { return r.Metric == e.Metric }); i >= 0 {
-		e.judged = &judged[i]
+// MarshalJSON adds the fields of e to those of its Change.
+func (e Effect) MarshalJSON() ([]byte, error) {
+	return json.Marshal(struct {
+		Metric runrecord.Metric `json:"metric"`
+		changeJSON
+		Established bool `json:"established"`
+		ConfirmedBy int  `json:"confirmed_by,omitempty"`
+	}{e.Metric, e.asJSON(), e.Established, e.ConfirmedBy})
+}
+
+// effects compares the results by which the case is judged.
+func (t *Trials) effects() (out []Effect) {
+	metrics := t.Case.ComparedMetrics()
+	for _, m := range slices.Concat(t.KnownWorse, t.limitedMetrics(), t.Sessions.changedResults()) { // an earlier test may judge more, such as memory
+		if !slices.Contains(metrics, m) {
+			metrics = append(metrics, m)
+		}
+	}
+	for _, m := range metrics {
+		s := t.values(m.Value)
+		if s.n() == 0 || !t.measuredAlike(m) {
+			continue
+		}
+		q := quantity{name: t.Case.Label(m), unit: m.Unit(), slower: ifHigher}
+		if m.HigherIsBetter() {
+			q.slower = ifLower
+		}
+		e := Effect{Metric: m, Change: compare(q, s)}
+		e.AsMeasured, e.least = e.AsMeasured || e.OfSoak(), leastSize(e.Comparison.Change)
+		out = append(out, e)
+	}
+	return out
+}
+
+func leastSize(c contrast.Change) float64 {
+	return min(contrast.By(c.Low).Size(), contrast.By(c.High).Size())
+}
+
+// setEffectFindings tests the effects of all cases together, because the more there are, the more of them differ by chance.
+func setEffectFindings(cases []Case) {
+	var changes []Change
+	for i := range cases {
+		for k := range cases[i].Effects {
+			changes = append(changes, cases[i].Effects[k].Change)
+		}
+	}
+	setFindings(changes, alphaEffect)
+	for i := range cases {
+		for k := range cases[i].Effects {
+			e := &cases[i].Effects[k]
+			e.Change, changes = changes[0], changes[1:]
+			e.acceptEarlierTests(cases[i].trials)
+		}
 	}
 }
 
-// isLasting reports whether only a long run has the metric. It is about 0 in a sound server, and so has no ratio.
-func (e *Effect) isLasting() bool { return pairing.SoakFloor(e.Metric) > 0 }
+// acceptEarlierTests sets e.Established, and puts the comparison of an earlier test in the place of the explanation's own.
+func (e *Effect) acceptEarlierTests(t *Trials) {
+	knownWorse := slices.Contains(t.KnownWorse, e.Metric)
+	e.Established = e.Significant || knownWorse
+	if i := slices.IndexFunc(t.Judged, func(r verdict.MetricResult) bool { return r.Metric == e.Metric }); i >= 0 {
+		e.acceptGate(&t.Judged[i], knownWorse)
+	} else if r, judged := t.Sessions.result(e.Metric); judged {
+		e.adopt(estimate.Comparison{Change: r, Design: e.Design})
+		e.Established, e.least = r.Significant, leastSize(r)
+	} else if knownWorse && !e.Significant { // a test with another interval has shown it, such as that of a ranking
+		e.Significant, e.Low, e.High = true, math.NaN(), math.NaN()
+	}
+	if !e.AsMeasured {
+		e.Delta, e.DeltaLow, e.DeltaHigh = Number(e.Base*(e.Ratio-1)), Number(e.Base*(e.Low-1)), Number(e.Base*(e.High-1))
+	}
+}
 
-// isOfMemory reports whether the metric is an amount of memory, or its growth.
+func (e *Effect) acceptGate(r *verdict.MetricResult, knownWorse bool) {
+	confirmed := e.Significant && (e.Ratio-1)*(r.Ratio-1) > 0
+	if confirmed && !r.Significant && e.N > r.Pairs {
+		e.ConfirmedBy = e.N
+	}
+	e.adopt(r.Comparison)
+	e.N, e.Established = r.Pairs, knownWorse || confirmed
+	e.Gated, e.proved, e.failed = true, r.ExceedsMargin(), r.Outcome == verdict.Fail
+	if e.proved {
+		e.least = leastSize(r.Change)
+	}
+}
+
+func (e *Effect) adopt(c estimate.Comparison) {
+	e.Comparison, e.raised, e.Needed = c, false, 0
+	e.Delta, e.DeltaLow, e.DeltaHigh = Number(c.Head-c.Base), Number(math.NaN()), Number(math.NaN())
+}
+
+// OfSoak reports whether only a soak test has the metric. It is about 0 in a sound server, and so has no ratio.
+func (e *Effect) OfSoak() bool { return pairing.SoakFloor(e.Metric) > 0 }
+
+// OfMemory reports whether the metric is an amount of memory, or its growth.
+func (e *Effect) OfMemory() bool { return isOfMemory(e.Metric) }
+
 func isOfMemory(m runrecord.Metric) bool {
 	return m.Info().Kind == runrecord.MemoryMetric || m == runrecord.RSSGrowth
 }
 
-func (e *Effect) isLatency() bool { return e.Metric.Info().Kind == runrecord.LatencyMetric }
+// IsLatency reports whether the metric is one, in nanoseconds.
+func (e *Effect) IsLatency() bool { return e.Metric.Info().Kind == runrecord.LatencyMetric }
 
-func (e *Effect) proved() bool { return e.judged != nil && e.judged.ExceedsMargin() }
-func (e *Effect) failed() bool { return e.judged != nil && e.judged.Outcome == verdict.Fail }
-
-// rivalsVerdict reports whether the verdict has another estimate of the change, from other pairs.
-func (e *Effect) rivalsVerdict() bool {
-	const rounding = 1e-9
-	return e.judged != nil && math.Abs(float64(e.Ratio)/e.judged.Ratio-1) > rounding
-}
-
-// confirmsVerdict reports whether the verdict has an estimate of the change that goes the same way.
-func (e *Effect) confirmsVerdict() bool {
-	return e.judged != nil && float64(e.Ratio-1)*(e.judged.Ratio-1) > 0
-}
-
-// stated returns the values of both sides that statement gives.
-func (e *Effect) stated() (base, head float64) {
-	if r := e.judged; e.confirmsVerdict() {
-		return r.Base, r.Base * r.Ratio
-	}
-	return float64(e.Base), float64(e.Base + e.Delta)
-}
-
-// statement words a significant effect, as "p50 is 12.0 % higher [10.0, 14.0]: 200.0 -> 224.0 us".
-func (e *Effect) statement() string {
-	switch {
-	case e.proved() && e.isLasting():
-		return e.Name + " is higher: " + e.judged.Change.Values()
-	case e.proved(), e.judged != nil && !e.rivalsVerdict() && !e.isLasting():
-		return e.Name + " is " + e.judged.Change.String() + ": " + e.judged.Change.Values()
-	case e.rivalsVerdict() && e.confirmsVerdict():
-		return fmt.Sprintf("%s is %s: %s, n=%d; further pairs, which the verdict does not count, confirm it (%d in all)",
-			e.Name, e.judged.Change.String(), e.judged.Change.Values(), e.judged.Pairs, e.N)
-	case e.rivalsVerdict():
-		return fmt.Sprintf("%s is %s with further pairs, which the verdict does not count (%d in all)", e.Name, phrase.Either(e.Ratio > 1, "higher", "lower"), e.N)
-	case e.P > alphaEffect && e.logs != nil && e.compared == nil: // another test has judged it, such as that of a ranking
-		return e.Name + " is " + e.tested().Words() + ": " + e.scaled()
-	}
-	return e.Name + " is " + e.relativeChange()
-}
-
-// item words the effect for a list of those that are not significant.
-func (e *Effect) item() string {
-	if e.rivalsVerdict() {
-		return e.Name
-	}
-	if e.judged != nil && !e.isLasting() && optional.Finite(e.tested().Low) { // or the list says that the trials are too few
-		return e.Name + " " + e.judged.Change.String() + ": " + e.judged.Change.Values()
-	}
-	return e.Name + " " + e.relativeChange()
-}
-
-// detectableNote says how large a change the trials could have shown. It is "" if that is unknown, or if the estimate is larger.
-func (e *Effect) detectableNote() string {
-	detectable := float64(e.Detectable)
-	if !optional.Finite(detectable) || sizeOfRatio(e.Ratio) >= math.Log1p(detectable) {
-		return ""
-	}
-	return fmt.Sprintf(" (a change of %.0f %% would have been found)", 100*math.Abs(verdict.RatioOf(e.Metric, detectable)-1))
-}
-
-// isStated reports whether the effect gets a sentence of its own.
-func (e *Effect) isStated() bool { return e.significant() || e.knownBetter && e.Finding != Same }
-
-// provedServerCPU returns the change of the server's CPU time per message if a gate has proved it, and otherwise nil.
-func (c *Case) provedServerCPU() *Effect {
-	if i := slices.IndexFunc(c.Effects, func(e Effect) bool { return e.Metric == runrecord.ServerCPUPerMessage && e.proved() }); i >= 0 {
+// ProvedServerCPU returns the change of the server's CPU time per message if a gate has proved it, and otherwise nil.
+func (c *Case) ProvedServerCPU() *Effect {
+	if i := slices.IndexFunc(c.Effects, func(e Effect) bool { return e.Metric == runrecord.ServerCPUPerMessage && e.proved }); i >= 0 {
 		return &c.Effects[i]
 	}
 	return nil

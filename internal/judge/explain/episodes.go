@@ -43,7 +43,7 @@ type EpisodeTally struct {
 func (c *Case) tailChanged() bool {
 	const median = 50
 	return slices.ContainsFunc(c.Effects, func(e Effect) bool {
-		return e.significant() && (optional.OrZero(e.Metric.Info()).Percentile > median || e.Metric == runrecord.Stalls)
+		return e.Established && (optional.OrZero(e.Metric.Info()).Percentile > median || e.Metric == runrecord.Stalls)
 	})
 }
 

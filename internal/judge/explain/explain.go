@@ -4,18 +4,16 @@ import (
 	"cmp"
 	"encoding/json"
 	"io"
-	"math"
 	"slices"
 
 	"felix/internal/judge/bottleneck"
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/unvaried"
-	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 )
 
 // Schema is the format version of the JSON document.
-const Schema = "felix.explain/1"
+const Schema = "felix.explain/2"
 
 // Significance levels: for each question, the probability that identical sides appear to differ.
 const (
@@ -108,19 +106,9 @@ type Case struct {
 	baseProfiles, headProfiles []Profile // those that Code compares
 }
 
-// Effect is the change of one result, such as the median latency.
-type Effect struct {
-	Metric runrecord.Metric `json:"metric"`
-	Change
-	Detectable Number `json:"detectable"` // minimum relative change that is detected with 80 % probability
-
-	knownBetter bool                  // see Trials.KnownBetter
-	judged      *verdict.MetricResult // see Trials.Judged; may be nil
-}
-
 // Certain reports whether any result of the case changed significantly.
 func (c *Case) Certain() bool {
-	return slices.ContainsFunc(c.Effects, func(e Effect) bool { return e.significant() })
+	return slices.ContainsFunc(c.Effects, func(e Effect) bool { return e.Established })
 }
 
 // Explained reports whether the case has any statistically significant finding: a result, a place
@@ -143,22 +131,12 @@ func (c *Case) find(name, at string) *Change {
 
 // Explain compares two sides, case by case. base and head are their names.
 func Explain(base, head string, cases []Trials) *Explanation {
-	numResults := 0 // number of results that are tested together
-	for i := range cases {
-		numResults += len(cases[i].Case.ComparedMetrics())
-	}
-	alphaPerResult := alphaEffect / float64(numResults)
-
 	var allCases []Case
 	for i := range cases {
-		allCases = append(allCases, newCase(&cases[i], base, head, alphaPerResult))
+		allCases = append(allCases, newCase(&cases[i], base, head))
 	}
 	setEffectFindings(allCases)
 	for i := range allCases {
-		allCases[i].acceptRegressions(cases[i].KnownWorse)
-		if s := cases[i].Sessions; s != nil {
-			allCases[i].acceptResults(s)
-		}
 		if len(allCases[i].Unvaried) > 0 {
 			continue
 		}
@@ -173,7 +151,7 @@ func Explain(base, head string, cases []Trials) *Explanation {
 }
 
 // newCase returns a case with everything that does not depend on the findings of the effects.
-func newCase(t *Trials, base, head string, alphaPerResult float64) Case {
+func newCase(t *Trials, base, head string) Case {
 	c := Case{
 		Name:              t.Name,
 		Base:              cmp.Or(t.BaseName, base),
@@ -184,7 +162,7 @@ func newCase(t *Trials, base, head string, alphaPerResult float64) Case {
 		Throughput:        t.Case.MeasuresRate(),
 		SetupDifferences:  t.differences(),
 		MeasuringChanged:  !t.measuredAlike(t.Case.ComparedMetrics()...),
-		Effects:           t.effects(alphaPerResult),
+		Effects:           t.effects(),
 		Invalid:           t.invalid(),
 		OnlyServersDiffer: t.onlyServersDiffer(),
 		trials:            t,
@@ -209,66 +187,6 @@ func newCase(t *Trials, base, head string, alphaPerResult float64) Case {
 	return c
 }
 
-// effects compares the results by which the case is judged. alpha is the significance level per
-// test, for Effect.Detectable.
-func (t *Trials) effects(alpha float64) []Effect {
-	var out []Effect
-	metrics := t.Case.ComparedMetrics()
-	for _, m := range slices.Concat(t.KnownWorse, t.limitedMetrics(), t.Sessions.changedResults()) { // an earlier test may judge more, such as memory
-		if !slices.Contains(metrics, m) {
-			metrics = append(metrics, m)
-		}
-	}
-	for _, m := range metrics {
-		s := t.values(m.Value)
-		if s.n() == 0 || !t.measuredAlike(m) {
-			continue
-		}
-		q := quantity{name: t.Case.Label(m), unit: m.Unit(), slower: ifHigher}
-		if m.HigherIsBetter() {
-			q.slower = ifLower
-		}
-		e := Effect{Metric: m, Change: compare(q, s), Detectable: Number(math.NaN()), knownBetter: slices.Contains(t.KnownBetter, m)}
-		if e.isLasting() {
-			e.setJudged(t.Judged)
-		} else if s.positive() {
-			if !s.ofSessions { // their intervals say what is ruled out
-				e.Detectable = Number(math.Expm1(s.logs().detectable(alpha)))
-			}
-			e.keepOneEstimate(t.Judged)
-		}
-		out = append(out, e)
-	}
-	return out
-}
-
-// setEffectFindings sets the Finding of every effect. The more results are tested, the more of them
-// differ by chance, so the p-values of all cases are corrected together.
-func setEffectFindings(cases []Case) {
-	var effects []*Effect
-	var changes []Change // changes[i] is a copy of effects[i].Change
-	for i := range cases {
-		for k := range cases[i].Effects {
-			e := &cases[i].Effects[k]
-			effects = append(effects, e)
-			changes = append(changes, e.Change)
-		}
-	}
-	setFindings(changes, alphaEffect)
-	for i, e := range effects {
-		e.Change = changes[i]
-	}
-}
-
-// acceptRegressions marks as significant the effects that an earlier test has already proved.
-func (c *Case) acceptRegressions(proved []runrecord.Metric) {
-	for i := range c.Effects {
-		if slices.Contains(proved, c.Effects[i].Metric) {
-			c.Effects[i].Finding = Moved
-		}
-	}
-}
-
 // sortScore ranks the case by how clearly its sides differ. An excess of invalid trials on one side
 // weighs most, then an effect that has failed a gate, then a broken limit,
 // then any significant effect, then a significant place. The signal-to-noise ratio of
@@ -284,10 +202,10 @@ func (c *Case) sortScore() float64 {
 	score := 0.0
 	for i := range c.Effects {
 		effectScore := c.Effects[i].signalToNoise
-		if c.Effects[i].significant() {
+		if c.Effects[i].Established {
 			effectScore += effectWeight
 		}
-		if c.Effects[i].failed() {
+		if c.Effects[i].failed {
 			effectScore += failedWeight
 		}
 		score = max(score, effectScore)

@@ -1,12 +1,12 @@
 package explain
 
 import (
+	"encoding/json"
 	"fmt"
 	"math"
 	"strings"
 
-	"felix/internal/judge/contrast"
-	"felix/internal/judge/stat"
+	"felix/internal/judge/estimate"
 	"felix/internal/plan/crowded"
 	"felix/internal/record/runrecord"
 )
@@ -37,12 +37,21 @@ type Need struct {
 	Needed *bool `json:"needed"`
 
 	// What is left without the ingredient.
-	Metric     runrecord.Metric `json:"metric,omitempty"` // the one that has regressed most; "" if head has faults instead
-	Ratio      Number           `json:"ratio"`            // median of head/base
-	Pairs      int              `json:"pairs"`            // that are valid on both sides
-	HeadFaults int              `json:"head_faults"`      // further pairs, in which only head had a fault
+	Metric     runrecord.Metric    `json:"metric,omitempty"` // the one that has regressed most; "" if head has faults instead
+	Left       estimate.Comparison `json:"-"`                // of Metric; the few pairs give no interval
+	Pairs      int                 `json:"pairs"`            // that are valid on both sides
+	HeadFaults int                 `json:"head_faults"`      // further pairs, in which only head had a fault
 
 	name, label string // of the ingredient and the metric
+}
+
+// MarshalJSON adds the ratio that is left to the fields.
+func (n Need) MarshalJSON() ([]byte, error) {
+	type plain Need
+	return json.Marshal(struct {
+		plain
+		Ratio Number `json:"ratio"`
+	}{plain(n), Number(n.Left.Ratio)})
 }
 
 // minAblatedPairs is the least number of pairs on which a Need rests.
@@ -57,7 +66,7 @@ func (t *Trials) needs() (needs []Need) {
 	var worst runrecord.Metric
 	var full float64
 	for _, m := range t.KnownWorse {
-		if change := logRatio(m, t.Base, t.Head); math.Abs(change) > math.Abs(full) {
+		if change := ofPairs(m, t.Base, t.Head).Centre(); math.Abs(change) > math.Abs(full) {
 			worst, full = m, change
 		}
 	}
@@ -65,7 +74,7 @@ func (t *Trials) needs() (needs []Need) {
 		return nil
 	}
 	for _, a := range t.Ablations {
-		n := Need{Ingredient: a.Without.ID, name: a.Without.Name, Metric: worst, Ratio: Number(math.NaN()),
+		n := Need{Ingredient: a.Without.ID, name: a.Without.Name, Metric: worst, Left: estimate.Unknown(estimate.Pairs),
 			Pairs: len(a.base), HeadFaults: a.headFaults}
 		switch {
 		case a.headFaults > 0:
@@ -74,8 +83,8 @@ func (t *Trials) needs() (needs []Need) {
 		case worst == "":
 			n.Needed = new(true)
 		default:
-			if left := logRatio(worst, a.base, a.head); !math.IsNaN(left) {
-				n.Ratio, n.label, n.Needed = Number(math.Exp(left)), t.Case.Label(worst), new(left/full < 0.5)
+			if n.Left = ofPairs(worst, a.base, a.head); n.Left.Pairs > 0 {
+				n.label, n.Needed = t.Case.Label(worst), new(n.Left.Centre()/full < 0.5)
 			}
 		}
 		needs = append(needs, n)
@@ -83,15 +92,15 @@ func (t *Trials) needs() (needs []Need) {
 	return needs
 }
 
-// logRatio returns the median of log(head/base) over the pairs that have the metric, or NaN.
-func logRatio(m runrecord.Metric, base, head []*runrecord.Record) float64 {
+// ofPairs compares the pairs that have the metric.
+func ofPairs(m runrecord.Metric, base, head []*runrecord.Record) estimate.Comparison {
 	var logs []float64
 	for i := range base {
 		if b, h := m.Value(base[i]), m.Value(head[i]); b > 0 && h > 0 {
 			logs = append(logs, math.Log(h/b))
 		}
 	}
-	return stat.Median(logs)
+	return estimate.OfPairs(estimate.Pairs, logs)
 }
 
 // needSentences names the ingredients that the regression needs, and says what is left of it without each.
@@ -123,5 +132,5 @@ func (n *Need) remainder(head string) string {
 	case n.HeadFaults > 0 || n.Metric == "":
 		return fmt.Sprintf("%s has a fault in %d of %d pairs", head, n.HeadFaults, n.HeadFaults+n.Pairs)
 	}
-	return fmt.Sprintf("%s is %s (n=%d pairs)", n.label, contrast.By(n.Ratio).Words(), n.Pairs)
+	return fmt.Sprintf("%s is %s (n=%d pairs)", n.label, n.Left.Words(), n.Pairs)
 }

@@ -117,14 +117,14 @@ func (c *Case) leadingEffect() *Effect {
 		default:
 			rank = typical
 		}
-		if !e.worse() {
+		if !e.LooksWorse() {
 			rank += improved
 		}
 		return rank
 	}
 	var leading *Effect
 	for i := range c.Effects {
-		if e := &c.Effects[i]; e.significant() && (leading == nil || rank(e) < rank(leading)) {
+		if e := &c.Effects[i]; e.Established && (leading == nil || rank(e) < rank(leading)) {
 			leading = e
 		}
 	}
@@ -135,7 +135,7 @@ const medianPercentile = 50
 
 // changeNs returns how much longer a message takes in head, or NaN if the effect is no such time.
 func (c *Case) changeNs(e *Effect) float64 {
-	base, head := e.stated()
+	base, head := e.Base, e.Base+float64(e.Delta)
 	switch e.Metric {
 	case runrecord.DeliveredBytesPerSec, runrecord.DeliveredMsgsPerSec, runrecord.PublishedBytesPerSec, runrecord.PublishedMsgsPerSec:
 		perMessage := medianOf(c.trials.Base, func(r *runrecord.Record) float64 { return e.Metric.Value(r) / messageRate(r) })
@@ -156,7 +156,7 @@ func (c *Case) changeNs(e *Effect) float64 {
 // delayedMessages returns d.delayed. A message waits for its whole batch, and for the messages that queue up with it. By
 // Little's law, the change has added its own size times the rate to these.
 func (d *divider) delayedMessages() float64 {
-	if !d.effect.isLatency() {
+	if !d.effect.IsLatency() {
 		return 1
 	}
 	if d.effect.Metric.OfChurn() { // which turns a time per message into one per new client

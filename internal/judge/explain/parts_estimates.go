@@ -45,7 +45,7 @@ func (d *divider) rise(valueOf func(*runrecord.Record) float64) float64 {
 	if s.n() == 0 {
 		return 0
 	}
-	if e := s.betweenSessions(quantity{at: wholeMachine, kind: Work}); e != nil && e.P() > alphaDetail {
+	if e := s.comparison(quantity{at: wholeMachine, kind: Work}); s.ofSessions && e.Enough && !e.Significant {
 		return 0
 	}
 	if shift, interval := s.shift(); d.sign*interval.Low > 0 && d.sign*interval.High > 0 {
@@ -71,7 +71,7 @@ func (d *divider) onCPU(kind PartKind, processes ...string) Part {
 	const minFunctionShare = 0.25
 	part := Part{Kind: kind}
 	ns := d.rise(perPublished(func(r *runrecord.Record) float64 { return cpuNs(r, processes...) }))
-	if proved := d.provedServerCPU(); proved != nil && kind == PartCPU {
+	if proved := d.ProvedServerCPU(); proved != nil && kind == PartCPU {
 		ns = positive(d.sign * float64(proved.Delta))
 	}
 	workPerMessage := medianOf(d.slower, perPublished(func(r *runrecord.Record) float64 {
@@ -95,7 +95,7 @@ func (d *divider) onCPU(kind PartKind, processes ...string) Part {
 
 // clientStagesNs estimates the latency inside Felix's clients. The other stages of a client also grow if the server holds it back.
 func (d *divider) clientStagesNs() float64 {
-	if !d.effect.isLatency() {
+	if !d.effect.IsLatency() {
 		return 0
 	}
 	return 1e3 * d.rise(func(r *runrecord.Record) float64 { return stageMicros(r, "hand-over", false) })
@@ -113,7 +113,7 @@ func runQueueNs(r *runrecord.Record) float64 {
 func (d *divider) roundTrip() Part {
 	part := Part{Kind: PartNetwork}
 	hasPath := func(r *runrecord.Record) bool { return !causes.Of(r).QUICOnLoopback() }
-	if d.effect.isLatency() && slices.ContainsFunc(d.slower, hasPath) && !d.wakeupsExplainNetwork() {
+	if d.effect.IsLatency() && slices.ContainsFunc(d.slower, hasPath) && !d.wakeupsExplainNetwork() {
 		part.Ns = d.rise(func(r *runrecord.Record) float64 { return optional.OrNaN(optional.NonZero(causes.Of(r).DistanceNs())) })
 	}
 	return part

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/judge/contrast"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
 )
@@ -62,7 +63,7 @@ func (c *Case) CauseSentence() string {
 	if effect != nil && len(c.Unvaried) > 0 {
 		return "the sides ran with " + c.Unvaried.Brief() + ", so no other cause can be told"
 	}
-	if effect != nil && isOfMemory(effect.Metric) {
+	if effect != nil && effect.OfMemory() {
 		return c.memorySentence(effect)
 	}
 	if p := c.Cause(); p != nil {
@@ -93,7 +94,7 @@ func (c *Case) CauseSentence() string {
 // newLimit returns the bottleneck that only a worse head has, or nil.
 func (c *Case) newLimit() *runrecord.Bottleneck {
 	var b *runrecord.Bottleneck
-	if e := c.leadingEffect(); e != nil && e.worse() {
+	if e := c.leadingEffect(); e != nil && e.LooksWorse() {
 		b = newBottleneck(c.trials.Base, c.trials.Head)
 	} else if c.Invalid != nil && slices.ContainsFunc(c.trials.HeadInvalid, FellBehind) {
 		b = newBottleneck(c.trials.Base, c.trials.HeadInvalid)
@@ -178,7 +179,7 @@ const waitProfileHint = "to name the function that waits, give a Go server a ppr
 
 // memorySentence says who allocates more, or keeps more of what it allocates.
 func (c *Case) memorySentence(effect *Effect) string {
-	more := phrase.Either(effect.worse(), "more", "less")
+	more := phrase.Either(effect.LooksWorse(), "more", "less")
 	switch effect.Metric {
 	case runrecord.AllocBytesPerDelivery:
 		return "the server allocates " + more + " memory for each delivery"
@@ -189,9 +190,9 @@ func (c *Case) memorySentence(effect *Effect) string {
 	}
 	text := "the server holds " + more + " memory"
 	switch allocated := c.find("allocated memory", serverProcess); {
-	case allocated != nil && allocated.significant() && allocated.worse() == effect.worse():
+	case allocated != nil && allocated.Significant && allocated.LooksWorse() == effect.LooksWorse():
 		return text + ", and allocates " + more + ": " + allocated.medians()
-	case allocated != nil && allocated.Finding == Same:
+	case allocated != nil && allocated.Finding() == contrast.Same:
 		return text + ", although it allocates as much for each message as before"
 	}
 	return text + "; only a heap profile can show where"
@@ -217,7 +218,7 @@ func (c *Case) NextStep() string {
 		return c.Unvaried.Advice()
 	case c.NextStepIsCommand():
 		return c.peekAtCause()
-	case effect != nil && isOfMemory(effect.Metric):
+	case effect != nil && effect.OfMemory():
 		return "compare heap profiles of both sides; latencydemo --pprof heap takes those of Felix"
 	case limit != nil && limit.Try != "" && (cause == nil || cause.Kind == PartNetwork):
 		return "try " + strings.TrimPrefix(limit.Try, "try ")

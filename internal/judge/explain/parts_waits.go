@@ -75,7 +75,7 @@ func (d *divider) recordedWaits(kind waitfor.Kind) (part Part) {
 // tooLong reports whether the latency would be far higher if its messages had met a wait of this length.
 func (d *divider) tooLong(waitNs float64) bool {
 	const farLonger = 4
-	return d.effect.isLatency() && waitNs > farLonger*float64(max(d.effect.Base, d.effect.Head))
+	return d.effect.IsLatency() && waitNs > farLonger*max(d.effect.Base, d.effect.Head)
 }
 
 // withWaits returns the profiles of the server that come with a wait profile.

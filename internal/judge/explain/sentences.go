@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/unvaried"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -114,12 +115,12 @@ func (c *Case) causeParagraphs() []Paragraph {
 // sameSentences keeps the topics that have not changed apart from those that have, but by less than their minDelta.
 // It says nothing after a stall or a growth, which the medians and peaks of whole trials hide.
 func (c *Case) sameSentences(exceptions []Change) []string {
-	if slices.ContainsFunc(c.Effects, func(e Effect) bool { return e.significant() && e.isLasting() }) {
+	if slices.ContainsFunc(c.Effects, func(e Effect) bool { return e.Established && e.OfSoak() }) {
 		return nil
 	}
 	var same, slight []Change
 	for _, x := range c.Same {
-		if x.RatioLow > 1+sameWithin || x.RatioHigh < 1/(1+sameWithin) {
+		if !x.AsMeasured && (x.Low > 1+SameWithin || x.High < 1/(1+SameWithin)) {
 			slight = append(slight, x)
 		} else {
 			same = append(same, x)
@@ -186,11 +187,11 @@ func (s *Step) sentence() string {
 // summary describes the case in one sentence.
 func (c *Case) summary(name string) string {
 	text := name
-	if effect := c.mainEffect(); effect.Finding == Moved {
+	if effect := c.mainEffect(); effect.Established {
 		text += ": " + effect.statement()
 	}
 	for i := range c.Effects {
-		if e := &c.Effects[i]; e.knownBetter && e.Finding == Unclear {
+		if e := &c.Effects[i]; !e.Established && e.Significant {
 			text += "; " + e.statement()
 		}
 	}
@@ -247,7 +248,7 @@ func firstFew[T any](items []T, describe func(*T) string) []string {
 func topicSentence(intro string, changes, exceptions []Change) []string {
 	var stages, topics []string
 	for i := range changes {
-		topic := changes[i].quantity.topicOrName()
+		topic := changes[i].Topic()
 		switch {
 		case topic == stageTime:
 			stages = append(stages, changes[i].At)
@@ -265,7 +266,7 @@ func topicSentence(intro string, changes, exceptions []Change) []string {
 }
 
 func hasTopic(changes []Change, topic string) bool {
-	return slices.ContainsFunc(changes, func(c Change) bool { return c.quantity.topicOrName() == topic })
+	return slices.ContainsFunc(changes, func(c Change) bool { return c.Topic() == topic })
 }
 
 // effectSentences says how the results of a benchmark, such as its median latency, differ between
@@ -285,12 +286,12 @@ func (c *Case) effectSentences() []string {
 		switch {
 		case e.isStated():
 			lines = append(lines, e.statement())
-		case e.Finding == Same:
+		case e.IsWithin(SameWithin) && !e.AsMeasured:
 			same = append(same, e.item())
-		case e.needed > 0:
+		case !e.HasInterval():
 			few, tooFew = append(few, e.item()), e.tooFewText()
 		default:
-			unclear = append(unclear, e.item()+e.detectableNote())
+			unclear = append(unclear, e.item())
 		}
 	}
 	if len(same) > 0 {
@@ -306,22 +307,54 @@ func (c *Case) effectSentences() []string {
 	return lines
 }
 
-// tooFewText says how many values the test of the change needs.
+// tooFewText says how many values an interval needs.
 func (c *Change) tooFewText() string {
-	if c.apart {
-		return fmt.Sprintf("too few trials to tell (it needs %d on each side)", c.needed)
+	switch {
+	case c.Needed == 0:
+		return "too few trials to tell"
+	case c.apart:
+		return fmt.Sprintf("too few trials to tell (it needs %d on each side)", c.Needed)
 	}
-	unit := phrase.Either(c.paired, "pairs", "trials on each side")
-	return fmt.Sprintf("too few trials to tell (the stricter test of an explanation needs %d %s)", c.needed, unit)
+	unit := phrase.Either(c.Design == estimate.Pairs, "pairs", "trials on each side")
+	return fmt.Sprintf("too few trials to tell (the stricter test of an explanation needs %d %s)", c.Needed, unit)
 }
+
+// statement words a significant effect, as "p50 is 12.0 % higher [10.0, 14.0]: 200.0 -> 224.0 us".
+func (e *Effect) statement() string {
+	text := e.Name + " is " + e.size()
+	if e.AsMeasured {
+		text = e.Name + " is " + phrase.Either(e.Ratio > 1, "higher: ", "lower: ") + e.size()
+	}
+	if e.ConfirmedBy > 0 {
+		text += fmt.Sprintf(", n=%d; further pairs, which the verdict does not count, confirm it (%d in all)", e.N, e.ConfirmedBy)
+	}
+	return text
+}
+
+// size is relativeChange, with the values as the verdict has them.
+func (e *Effect) size() string {
+	switch {
+	case !e.Gated:
+		return e.relativeChange()
+	case e.AsMeasured:
+		return e.Values()
+	}
+	return e.String() + ": " + e.Values()
+}
+
+// item words the effect for a list of those that are not significant.
+func (e *Effect) item() string { return e.Name + " " + e.size() }
+
+// isStated reports whether the effect gets a sentence of its own.
+func (e *Effect) isStated() bool { return e.Established || e.Significant }
 
 // relativeChange returns the change with the interval of its test, such as "12 % higher [10, 14]: 200 -> 224 us". Without a
 // ratio, it returns only the medians.
 func (c *Change) relativeChange() string {
-	if c.logs == nil {
+	if c.AsMeasured {
 		return c.medians()
 	}
-	return c.tested().String() + ": " + c.scaled()
+	return c.String() + ": " + c.scaled()
 }
 
 // scaled returns the values that go with Ratio. See contrast.Change.Values.
@@ -330,9 +363,9 @@ func (c *Change) scaled() string { return c.fromTo(c.Base, c.Base*c.Ratio) }
 // shifted returns the values that go with Delta. The smaller is a median, because the error of Delta would swamp it.
 func (c *Change) shifted() string {
 	if c.Delta < 0 {
-		return c.fromTo(c.Head-c.Delta, c.Head)
+		return c.fromTo(c.Head-float64(c.Delta), c.Head)
 	}
-	return c.fromTo(c.Base, c.Base+c.Delta)
+	return c.fromTo(c.Base, c.Base+float64(c.Delta))
 }
 
 // medians returns the medians of both sides, for a sentence that has no estimate of the change.
@@ -342,9 +375,8 @@ func (c *Change) medians() string { return c.fromTo(c.Base, c.Head) }
 var largerUnits = map[string][]string{"us": {"ms", "s"}, "B": {"kB", "MB", "GB"}}
 
 // fromTo returns two values in a readable unit, such as "200 -> 224 us".
-func (c *Change) fromTo(from, to Number) string {
+func (c *Change) fromTo(base, head float64) string {
 	const largerUnitFrom = 10_000
-	base, head := float64(from), float64(to)
 	magnitude := max(math.Abs(base), math.Abs(head))
 	unit, perWork, _ := strings.Cut(c.Unit, " ") // such as "us" and "a delivery"
 	for _, larger := range largerUnits[unit] {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/judge/contrast"
 	"felix/internal/machine/cputime"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
@@ -39,7 +40,7 @@ func (c *Change) Brief() string {
 		return c.sentence()
 	}
 	size, _ := shiftText(c.Delta, c.DeltaLow, c.DeltaHigh, "longer", "shorter")
-	return fmt.Sprintf("%s takes %s: %s at %s", c.At, size, c.shifted(), c.percentile)
+	return fmt.Sprintf("%s takes %s: %s at %s", c.At, size, c.shifted(), c.Percentile.Label())
 }
 
 // shiftText words a difference in microseconds, as "3.2 us more" and "[1.1, 4.5]". A decrease is given as a positive amount, so
@@ -63,11 +64,11 @@ func stageSentence(stage *Change, latency *Effect) string {
 	text := fmt.Sprintf("%s takes %s %s", stage.At, size, interval)
 
 	sameDirection := (stage.Delta < 0) == (latency.Delta < 0)
-	if latency.significant() && latency.isLatency() && sameDirection {
+	if latency.Established && latency.IsLatency() && sameDirection {
 		totalUs := math.Abs(float64(latency.Delta)) / 1e3 // a latency is in nanoseconds
 		text += fmt.Sprintf(", of %s us in all", phrase.Digits(totalUs))
 	}
-	return text + ": " + stage.shifted() + " at " + stage.percentile
+	return text + ": " + stage.shifted() + " at " + stage.Percentile.Label()
 }
 
 // workOrWait says whether the extra time is spent computing or waiting. It returns nil if the
@@ -112,12 +113,12 @@ func (c *Case) workOrWaitForRate() []string {
 		return nil
 	}
 	cpuPerByte := &c.Effects[i]
-	moreWork := cpuPerByte.significant() && cpuPerByte.Delta > 0
-	moreIdle := busy.significant() && busy.Delta < 0
+	moreWork := cpuPerByte.Established && cpuPerByte.Delta > 0
+	moreIdle := busy.Significant && busy.Delta < 0
 	switch {
-	case moreWork && busy.Finding == Same:
+	case moreWork && busy.Finding() == contrast.Same:
 		return []string{"each byte takes more work, and the CPUs are as busy as before: " + busy.medians()}
-	case moreIdle && !moreWork && cpuPerByte.needed > 0:
+	case moreIdle && !moreWork && !cpuPerByte.HasInterval():
 		return []string{"something is waiting: the busy CPUs went " + busy.medians()}
 	case moreIdle && !moreWork:
 		return []string{"something is waiting: the busy CPUs went " + busy.medians() +

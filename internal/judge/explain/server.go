@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/judge/contrast"
 	"felix/internal/judge/pairing"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
@@ -125,17 +126,17 @@ func (c *Case) putServerFirst(effect *Effect, counters []Change) {
 	if len(counters) == 0 || !counters[0].isServerCPU() {
 		return
 	}
-	cpu := counters[0] // its Finding stays Unclear if nothing in the case was significant
+	cpu := counters[0] // it stays untested if nothing in the case was significant
 	if tested := c.find(cpuTime, serverProcess); tested != nil {
 		cpu = *tested
 	}
 	c.ServerCPU = &cpu
-	if !cpu.significant() {
+	if !cpu.Significant {
 		return
 	}
 	isCPU := func(x Change) bool { return x.isServerCPU() }
 	c.Where, c.Moved = slices.DeleteFunc(c.Where, isCPU), slices.DeleteFunc(c.Moved, isCPU)
-	if effect.significant() && cpu.worse() != effect.worse() {
+	if effect.Established && cpu.LooksWorse() != effect.LooksWorse() {
 		c.Moved = slices.Insert(c.Moved, 0, cpu)
 	} else {
 		c.Where = slices.Insert(c.Where, 0, cpu)
@@ -146,9 +147,9 @@ func (c *Case) putServerFirst(effect *Effect, counters []Change) {
 //
 //	the server's CPU time went from 35.0 to 62.0 us a delivery: 27 us more [25.1, 29.3]
 func (c *Case) serverSentence() string {
-	if e := c.provedServerCPU(); e != nil {
+	if e := c.ProvedServerCPU(); e != nil {
 		return fmt.Sprintf("the server's CPU time went from %s a message: %s %s",
-			strings.Replace(e.scaled(), " -> ", " to ", 1), timeText(float64(e.Delta)), phrase.Either(e.worse(), "more", "less"))
+			strings.Replace(e.scaled(), " -> ", " to ", 1), timeText(float64(e.Delta)), phrase.Either(e.LooksWorse(), "more", "less"))
 	}
 	cpu := c.ServerCPU
 	if cpu == nil {
@@ -156,12 +157,12 @@ func (c *Case) serverSentence() string {
 	}
 	text := "the server's CPU time went from " + strings.Replace(cpu.shifted(), " -> ", " to ", 1)
 	switch {
-	case cpu.significant():
+	case cpu.Significant:
 		size, interval := shiftText(cpu.Delta, cpu.DeltaLow, cpu.DeltaHigh, "more", "less")
 		return fmt.Sprintf("%s: %s %s", text, size, interval)
-	case cpu.Finding == Same:
+	case cpu.Finding() == contrast.Same:
 		return text + ", the same within 5 %: it does as much work as before"
-	case cpu.needed > 0:
+	case !cpu.HasInterval():
 		return text + ": " + cpu.tooFewText()
 	}
 	return text + ", which is no significant change"

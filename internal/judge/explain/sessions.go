@@ -9,10 +9,8 @@ import (
 	"felix/internal/judge/estimate"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/optional"
 )
-
-// Ranks do not suit the trials of two sessions. Five on each side cannot reach the levels of an explanation, and many would take
-// the between-session variance for a change. So these trials are tested as their comparison tests them, and its findings stand.
 
 // Sessions holds what a comparison of two sessions has found in one case. It is empty if that has not judged the case.
 type Sessions struct {
@@ -49,7 +47,7 @@ func ChangedPlaces(t *Trials, risk float64) []Change {
 	}
 	places := append(stages, t.compareCounters((*quantity).isStateOfConnection)...)
 	setFindings(places, risk)
-	return slices.DeleteFunc(places, func(c Change) bool { return !c.significant() || c.ofSessions == nil })
+	return slices.DeleteFunc(places, func(c Change) bool { return !c.Significant })
 }
 
 // StageShifts sums up by how much the median times of the stages are longer in head.
@@ -85,7 +83,7 @@ func (q *quantity) isStateOfConnection() bool {
 }
 
 // byRatio puts the stage first that has changed by the largest factor. Messages that queue up behind it can lose more time elsewhere.
-func byRatio(a, b Change) int { return cmp.Compare(sizeOfRatio(b.Ratio), sizeOfRatio(a.Ratio)) }
+func byRatio(a, b Change) int { return cmp.Compare(b.Size(), a.Size()) }
 
 // sessionSD returns the least deviation of the quantity between equal sessions.
 func (q *quantity) sessionSD() float64 {
@@ -100,54 +98,26 @@ func (q *quantity) sessionSD() float64 {
 	return estimate.SessionSDOfUnsteady
 }
 
-// betweenSessions returns the estimate for the values of two sessions. It is nil if they are others, too few, or all 0. A quantity
-// that can be 0 is raised by its minDelta, which gives it a ratio.
-func (s *sample) betweenSessions(q quantity) *estimate.Comparison {
-	all := slices.Concat(s.base, s.head)
-	if !s.ofSessions || s.n() < stat.FewestTrials || slices.Min(all) < 0 || slices.Max(all) == 0 {
-		return nil
-	}
-	if !s.positive() {
-		floor := cmp.Or(q.minDelta, sameWithin*slices.Max(all))
-		for i := range all {
-			all[i] += floor
-		}
-	}
-	e := estimate.OfSessions(all[:len(s.base)], all[len(s.base):], q.sessionSD())
-	if q.isWakingStage() {
-		e.Allowance.Slack = math.Log(estimate.SlowWakeups)
-	}
-	return &e
-}
-
-// testSessions replaces the test of ranks, and lets the change be that between the medians.
-func (c *Change) testSessions(e *estimate.Comparison) {
-	c.ofSessions, c.P, c.smallestP, c.needed = e, Number(e.P()), 0, 0
-	c.Delta = c.Head - c.Base
-	c.DeltaLow, c.DeltaHigh = min(c.DeltaLow, c.Delta), max(c.DeltaHigh, c.Delta)
-	if c.logs != nil {
-		c.Ratio = c.Head / c.Base
-		c.RatioLow, c.RatioHigh = min(c.RatioLow, c.Ratio), max(c.RatioHigh, c.Ratio)
-	}
-}
-
 // allowForMachine leaves a stage only the change that goes beyond that of the typical stage. A slower machine stretches them all.
 func allowForMachine(stages []Change) {
 	var changes []float64
 	for i := range stages {
-		if e := stages[i].ofSessions; e != nil {
+		if e := &stages[i]; e.apart && e.Enough {
 			changes = append(changes, e.Centre())
 		}
 	}
 	typical := stat.Median(changes)
 	for i := range stages {
-		if e := stages[i].ofSessions; e != nil {
-			if sameWay := e.Centre()*typical > 0; sameWay {
-				e.Allowance.Slack += math.Abs(typical)
-			}
-			stages[i].P = Number(e.P())
+		if e := &stages[i]; e.apart && e.Enough && e.Centre()*typical > 0 {
+			e.Allowance.Slack += math.Abs(typical)
 		}
 	}
+}
+
+// result returns the comparison's result for the metric, if it has judged that. s may be nil.
+func (s *Sessions) result(m runrecord.Metric) (r contrast.Change, judged bool) {
+	r, judged = optional.OrZero(s).Results[m]
+	return r, judged
 }
 
 // changedResults returns the metrics that differ. s may be nil.
@@ -155,34 +125,12 @@ func (s *Sessions) changedResults() []runrecord.Metric {
 	return slices.DeleteFunc(slices.Clone(runrecord.Metrics()), func(m runrecord.Metric) bool { return s == nil || !s.Results[m].Significant })
 }
 
-// acceptResults gives the effects the estimates and the findings of the comparison.
-func (c *Case) acceptResults(s *Sessions) {
-	for i := range c.Effects {
-		e := &c.Effects[i]
-		r, judged := s.Results[e.Metric]
-		if !judged {
-			continue
-		}
-		e.compared, e.needed = &r, 0
-		e.Base, e.Head, e.Ratio, e.RatioLow, e.RatioHigh = Number(r.Base), Number(r.Head), Number(r.Ratio), Number(r.Low), Number(r.High)
-		e.keepOneEstimate(nil)
-		switch {
-		case r.Significant:
-			e.Finding = Moved
-		case r.Low > 1/(1+sameWithin) && r.High < 1+sameWithin:
-			e.Finding = Same
-		default:
-			e.Finding = Unclear
-		}
-	}
-}
-
 // explainSessions takes the places of the comparison, and looks for others only behind a result that has changed.
 func (c *Case) explainSessions(effect *Effect, stages, counters, places []Change) {
-	if !effect.significant() && len(places) == 0 {
+	if !effect.Established && len(places) == 0 {
 		return
 	}
-	if effect.significant() {
+	if effect.Established {
 		c.explainEffect(effect, stages, counters)
 	} else {
 		setFindings(stages, alphaDetail)

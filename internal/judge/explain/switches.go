@@ -47,7 +47,7 @@ func (t *Trials) switches(onlyServer bool) (all []Switches) {
 
 // tellingSwitches leaves out those of two sessions that have been tested. Where they differ, they are among the changes.
 func (c *Case) tellingSwitches() []Switches {
-	if slices.ContainsFunc(c.Switches, func(s Switches) bool { return s.All.ofSessions != nil }) {
+	if slices.ContainsFunc(c.Switches, func(s Switches) bool { return s.All.apart && s.All.Enough }) {
 		return nil
 	}
 	return c.Switches
@@ -68,7 +68,7 @@ func (c *Case) switchSentences() []string {
 		text := "unknown"
 		if s.All.N > 0 {
 			text = fmt.Sprintf("%s voluntary and %s involuntary a delivery",
-				phrase.Digits(float64(s.Voluntary.Head)), phrase.Digits(float64(s.Involuntary.Head)))
+				phrase.Digits(s.Voluntary.Head), phrase.Digits(s.Involuntary.Head))
 		}
 		lines = append(lines, s.Process+": "+text)
 	}

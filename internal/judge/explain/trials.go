@@ -43,11 +43,7 @@ type Trials struct {
 	// BrokenLimits are those of a gate that head has failed in this case. Base may be no better.
 	BrokenLimits []absolute.Limit
 
-	// KnownBetter lists the metrics that an earlier test has found better in head. The text states them, but looks for no
-	// cause of them, so that the cause of a regression stays first.
-	KnownBetter []runrecord.Metric
-
-	// Judged holds the estimates that a gate's verdict has for the case. The text gives no second estimate of these changes.
+	// Judged holds the estimates that a gate's verdict has for the case. The explanation gives no second estimate of these.
 	Judged []verdict.MetricResult
 }
 

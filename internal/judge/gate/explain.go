@@ -157,9 +157,6 @@ func (in *explainInput) addVerdict(result Result) {
 		if m.Outcome == verdict.Fail {
 			c := in.caseNamed(m.Case)
 			c.KnownWorse = append(c.KnownWorse, m.Metric)
-		} else if m.Improved {
-			c := in.caseNamed(m.Case)
-			c.KnownBetter = append(c.KnownBetter, m.Metric)
 		}
 	}
 	for _, l := range v.BrokenLimits() {

@@ -13,7 +13,7 @@ import (
 )
 
 // After a gate had failed on a leak, the memory was said to have "changed too little to matter".
-func TestAFailureOfTheLongCaseIsNotContradicted(t *testing.T) {
+func TestAFailureOfTheSoakIsNotContradicted(t *testing.T) {
 	for _, tt := range []struct {
 		metric runrecord.Metric
 		head   float64

@@ -88,6 +88,10 @@ func TestGateExitCodes(t *testing.T) {
 		{"too few pairs", 0, func(r *runrecord.Record) bool { return *r.Pair < 5 }, nil, 3, "n=4: a pass needs 6 pairs"},
 		{"no common metric", 0, headOnly(func(r *runrecord.Record) { r.Latency.EndToEnd = nil }), nil, 2, "p50: only base measured it"},
 		{"a renamed cell", 0, headOnly(func(r *runrecord.Record) { r.Case.Key += " new=1" }), nil, 2, "different cases"},
+		{"two CPUs of one name", 0, func(r *runrecord.Record) bool {
+			r.Host.Facts = []byte(`{"cpu_model": "` + *r.Arm + `"}`)
+			return true
+		}, nil, 2, "different hosts"},
 		{"two hosts", 0, headOnly(func(r *runrecord.Record) { r.Host.Fingerprint = "i" }), nil, 2, "different hosts"},
 		{"a -race build", 0, headOnly(func(r *runrecord.Record) { r.Build.Race = true }), nil, 2, "race (8 trials)"},
 		{"a build by a profile", 0, headOnly(func(r *runrecord.Record) { r.Build.PGO = true }), nil, 0, "compiled with PGO"},

@@ -14,6 +14,7 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/session/builds"
+	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 )
 
@@ -40,13 +41,14 @@ func (s *Session) Resume(superseded []string) error {
 
 // checkSameMachine returns an error if the session began on another machine.
 func (s *Session) checkSameMachine() error {
-	fingerprint := host.Facts().Fingerprint
+	facts := host.Facts()
+	began, here := s.Stored.Host.ID(), runrecord.HostID{Fingerprint: facts.Fingerprint, CPUModel: optional.OrZero(facts.CPUModel)}
 	runsElsewhere := len(s.Stored.Launch) > 0 // Launch starts the trials on other machines
-	if runsElsewhere || fingerprint == s.Stored.Host.Fingerprint {
+	if runsElsewhere || here.Same(began) {
 		return nil
 	}
 	return cli.Usagef("start a new session here",
-		"session %s was started on another machine (%s, not %s)", s.Stored.Dir, s.Stored.Host.Fingerprint, fingerprint)
+		"session %s was started on another machine (%s, not %s)", s.Stored.Dir, began, here)
 }
 
 // CheckSameCommit returns an error if the user's server would start from another commit than when the session began.

@@ -86,7 +86,7 @@ var sendWindowColumns = []column[cell]{
 // conditionColumns describe the conditions under which the trials ran.
 var conditionColumns = []column[cell]{
 	text("host", "fingerprint of the machine",
-		func(c cell) string { return c.Host }),
+		func(c cell) string { return c.Host.Fingerprint }),
 	text("env", "environment variables that can change the results, as NAME=VALUE, joined by semicolons",
 		func(c cell) string { return joined(assignments("", c.Env)) }),
 	text("lossless", "whether the configuration prevents every loss: yes, almost or no",

@@ -108,7 +108,8 @@ func (r route) differences() (sentences []string) {
 		sentences = append(sentences, fmt.Sprintf("the bases differ: session %s joins %s and %s",
 			store.ShortID(l.Session.SessionID), l.Base.Server, l.Head.Server))
 	}
-	if links := r.links(); slices.ContainsFunc(links, func(l Link) bool { return l.Machine() != links[0].Machine() }) {
+	links, hosts := r.links(), runrecord.HostSet{}
+	if slices.ContainsFunc(links, func(l Link) bool { return l.Machine(hosts) != links[0].Machine(hosts) }) {
 		sentences = append(sentences, fmt.Sprintf("the machines differ: the intervals allow for a change since the base that is %d times "+
 			"as large on one of them", sizeByMachine))
 	}
@@ -148,14 +149,14 @@ func (m *Matched) compareAlong(way route) []Row {
 // estimateAlong sets the ratio of the two heads and its interval. The values of each side become its ratios to the first base.
 func (r *Row) estimateAlong(way route) {
 	var links []estimate.Comparison
-	byMachine := map[string]float64{}
+	byMachine, hosts := map[string]float64{}, runrecord.HostSet{}
 	for _, l := range way.links() {
 		ratio := l.Ratio(r.Metric)
 		if l.Back {
 			ratio = ratio.Swapped()
 		}
 		links = append(links, ratio)
-		byMachine[l.Machine()] += ratio.Centre()
+		byMachine[l.Machine(hosts)] += ratio.Centre()
 	}
 	// What one machine adds and another takes away may be the same change, in two sizes.
 	var up, down float64

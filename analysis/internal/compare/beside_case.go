@@ -66,9 +66,9 @@ func CasesBeside(s *store.Session, x *gate.Experiment, cells []bycase.MeasuredCa
 	return cases
 }
 
-// Machine is equal for cases that ran on the same processors of the same machine.
-func (c *Beside) Machine() string {
-	return cmp.Or(c.Base.Host, c.Head.Host) + " " + casekey.ParseKey(c.Base.Key).Level(placement)
+// Machine is equal for cases that ran on the same processors of the same machine, if they are given the same hosts.
+func (c *Beside) Machine(hosts runrecord.HostSet) string {
+	return hosts.Key(cmp.Or(c.Base.Host, c.Head.Host)).String() + " " + casekey.ParseKey(c.Base.Key).Level(placement)
 }
 
 // Ratio returns head/base in a metric.

@@ -72,6 +72,9 @@ var (
 
 func TestFindings(t *testing.T) {
 	host := func(h string) func(*runrecord.Record) { return func(r *runrecord.Record) { r.Host.Fingerprint = h } }
+	cpu := func(model string) func(*runrecord.Record) {
+		return func(r *runrecord.Record) { r.Host.Facts = []byte(`{"cpu_model": "` + model + `"}`) }
+	}
 	for _, tt := range []struct {
 		name       string
 		base, head []*runrecord.Record
@@ -85,6 +88,8 @@ func TestFindings(t *testing.T) {
 		{"few", floods(fast), floods(slowly[:4]), compare.Few, ""},
 		{"one", floods(fast), floods(slowly[:1]), compare.Few, ""},
 		{"other hosts", floods(fast), floods(slowly, host("other")), compare.NotJudged, "hosts differ"},
+		{"other CPUs of one name", floods(fast, cpu("family 25 model 1")), floods(slowly, cpu("family 26 model 2")), compare.NotJudged, "hosts differ"},
+		{"only one side knows its CPU", floods(fast), floods(slowly, cpu("family 26 model 2")), contrast.Worse, ""},
 		{"a host not known", floods(fast), floods(slowly, host("")), compare.NotJudged, "a host is not known"},
 		{"no host known", floods(fast, host("")), floods(slowly, host("")), compare.NotJudged, "a host is not known"},
 		{"race", floods(fast), floods(slowly, func(r *runrecord.Record) { r.Build.Race = true }), compare.NotJudged, "built with race"},

@@ -122,7 +122,7 @@ var attributes = []attribute{
 		title:       "hosts differ",
 		ofHost:      true,
 		consequence: "ratios between hosts are only shown, not judged",
-		valueOf:     aspect(unvaried.Host, "unknown"),
+		valueOf:     func(c *bycase.MeasuredCase) string { return cmp.Or(c.Host.String(), "unknown") },
 	},
 	{
 		title:       "build flags differ",
@@ -180,7 +180,7 @@ func (a attribute) describeChange(matched []Matched) string {
 	var changes []string // one for each match that differs
 	for _, m := range matched {
 		base, head := a.valueOf(m.Base), a.valueOf(m.Head)
-		if cancelsOut := a.ofHost && m.anyHost; base != head && !cancelsOut {
+		if cancelsOut := a.ofHost && (m.anyHost || m.Base.Host.Same(m.Head.Host)); base != head && !cancelsOut {
 			changes = append(changes, base+" -> "+head)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"felix/internal/judge/bycase"
 	"felix/internal/plan/workload"
+	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 )
 
@@ -24,10 +25,11 @@ func (s *Set) WriteBench(w io.Writer) (lines int, err error) {
 	b := bufio.NewWriter(w)
 	s.writeBenchUnits(b)
 	var header benchHeader
+	hosts := runrecord.HostSet{}
 	for i, name := range s.uniqueNames() {
 		c := &s.Cells[i]
 		previous := header
-		header = benchHeaderOf(c)
+		header = benchHeaderOf(c, hosts.Key(c.Host))
 		header.writeChanges(b, previous)
 		lines += s.writeBenchTrials(b, c, benchName(c.Case.System, name))
 	}
@@ -42,9 +44,9 @@ type benchHeader struct {
 	host, toolchain, source string
 }
 
-func benchHeaderOf(c *bycase.MeasuredCase) benchHeader {
+func benchHeaderOf(c *bycase.MeasuredCase, host runrecord.HostID) benchHeader {
 	h := benchHeader{
-		host:      "host: " + optional.Text(&c.Host),
+		host:      "host: " + optional.Text(new(host.String())),
 		toolchain: "go: " + optional.Text(&c.Build.Go),
 		source:    "# " + sourceText(c),
 	}

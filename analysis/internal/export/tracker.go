@@ -108,7 +108,7 @@ func trackerExtra(c *bycase.MeasuredCase, col column, trials int) string {
 	if col.kind == workload.KindQueueingDelay {
 		lines = append(lines, latencyName(c)) // warns that this is not per-message latency
 	}
-	lines = append(lines, sourceText(c), "host "+optional.Text(&c.Host))
+	lines = append(lines, sourceText(c), "host "+optional.Text(new(c.Host.String())))
 	return strings.Join(lines, "\n")
 }
 

@@ -9,6 +9,7 @@ import (
 	"felix/analysis/internal/compare"
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/stat"
+	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/small/phrase"
 )
@@ -92,19 +93,19 @@ func (s *Series) groups() []int {
 		machine string
 		since   *compare.Beside // the last link that does not hold
 	}
-	sessions := map[string]int{}
+	sessions, hosts := map[string]int{}, runrecord.HostSet{}
 	for i := range s.Points {
-		sessions[s.Points[i].pairs.Machine()]++
+		sessions[s.Points[i].pairs.Machine(hosts)]++
 	}
 	var known []group
 	numbers := make([]int, len(s.Points))
 	for i, p := range s.Points {
 		var g group
-		if machine := p.pairs.Machine(); sessions[machine] >= stat.MinLevel {
+		if machine := p.pairs.Machine(hosts); sessions[machine] >= stat.MinLevel {
 			g.machine = machine
 		}
 		for _, l := range p.base.links {
-			if f := l.Figure(s.Metric); l.Machine() != g.machine || f.N < stat.FewestPairs || f.Obscured {
+			if f := l.Figure(s.Metric); l.Machine(hosts) != g.machine || f.N < stat.FewestPairs || f.Obscured {
 				g.since = l.Beside
 			}
 		}

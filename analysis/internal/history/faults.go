@@ -46,10 +46,10 @@ func (r *Report) findFaults() {
 // trialsBySession returns the trials of the sessions on the last machine, since a slower one may drop more or fall behind. If that
 // machine is new to a series of ratios, the base of its session stands in for the earlier ones.
 func (s *Series) trialsBySession() (sessions []evidence.Trials) {
-	last := s.last().pairs
+	last, hosts := s.last().pairs, runrecord.HostSet{}
 	var previous *store.Session
 	for _, p := range s.Points {
-		if last != nil && p.pairs.Machine() != last.Machine() {
+		if last != nil && p.pairs.Machine(hosts) != last.Machine(hosts) {
 			continue
 		}
 		if p.Session != previous {

@@ -129,6 +129,8 @@ type Point struct {
 	// unvaried has the conditions that differ from those of the last point with a valid trial.
 	unvaried unvaried.Differences
 
+	host runrecord.HostID // is equal for the points of one machine, even if only some know its CPU's model
+
 	// NewVersions compares the versions of another system with the last ones that the series recorded.
 	NewVersions []runrecord.VersionChange
 
@@ -205,7 +207,7 @@ func misses(session compare.Side, p *Point) bool {
 		paired := func(c compare.Beside) bool { return recorded(*c.Head.MeasuredCase) }
 		return hasBase && p.pairs != nil && isPlanned && !slices.ContainsFunc(session.Beside, paired)
 	}
-	return session.Session.MemberWith(p.Key).Host.Fingerprint == p.member().Host.Fingerprint && isPlanned && !slices.ContainsFunc(session.Cells, recorded)
+	return session.Session.MemberWith(p.Key).Host.ID().Same(p.member().Host.ID()) && isPlanned && !slices.ContainsFunc(session.Cells, recorded)
 }
 
 func gridOf(s *store.Session) string { return optional.OrZero(s.Grid).Name }
@@ -219,8 +221,9 @@ type collector struct {
 	measuring   map[cellKey]runrecord.Measuring // likewise
 	sides       map[cellKey]unvaried.Side       // likewise
 	lineages    lineages
-	hosts       map[string]bool
-	disturbed   int // cells that were omitted
+	machines    runrecord.HostSet
+	hosts       map[runrecord.HostID]bool // the keys of machines
+	disturbed   int                       // cells that were omitted
 }
 
 type seriesKey struct {
@@ -238,7 +241,8 @@ func newCollector(sessions []compare.Side) *collector {
 		measuring:   map[cellKey]runrecord.Measuring{},
 		sides:       map[cellKey]unvaried.Side{},
 		lineages:    newLineages(sessions),
-		hosts:       map[string]bool{},
+		machines:    runrecord.HostSet{},
+		hosts:       map[runrecord.HostID]bool{},
 	}
 }
 
@@ -256,13 +260,14 @@ func (col *collector) addSession(session compare.Side) {
 
 // addCell completes p for each metric of its cell, and adds it to that series.
 func (col *collector) addCell(session compare.Side, p Point) {
+	p.host = col.machines.Key(p.Host)
 	c, key := p.MeasuredCase, p.cellKey()
 	if len(c.Perturbed) > 0 {
 		col.disturbed++
 		return
 	}
 	if p.pairs == nil {
-		col.hosts[c.Host] = true
+		col.hosts[p.host] = true
 	}
 	previous, known := col.latest[key]
 	p.Session, p.NewSettings = session.Session, known && !p.sameSettings(&previous)
@@ -335,7 +340,7 @@ func (p *Point) cellKey() cellKey {
 	if p.base != nil {
 		return cellKey{lineage: p.base.lineage}
 	}
-	return cellKey{plain: fmt.Sprintf("%q %q %q %q", p.CaseID(), p.Host, p.Lossless, p.Env)} // fmt sorts the keys of a map
+	return cellKey{plain: fmt.Sprintf("%q %q %q %q", p.CaseID(), p.host, p.Lossless, p.Env)} // fmt sorts the keys of a map
 }
 
 // sameSettings compares two points of one series.

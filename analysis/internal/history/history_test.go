@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/history"
 	"felix/internal/judge/bycase"
@@ -84,6 +86,35 @@ func report(t *testing.T) *history.Report {
 		sessions = append(sessions, session(t, n, p50, rate, rng))
 	}
 	return history.Build(sessions, history.Options{Level: history.DefaultLevel})
+}
+
+func TestEachCPUModelHasItsSeries(t *testing.T) {
+	const older, newer = "family 25 model 1", "family 26 model 2"
+	for _, tt := range []struct {
+		models []string       // of the sessions
+		want   map[string]int // points, by the name of the series
+	}{
+		{[]string{"", "", older, older}, map[string]int{"latency 256 B": 4}},
+		{[]string{"", older, newer, older, newer}, map[string]int{"latency 256 B host=host": 3, "latency 256 B host=host,family-26-model-2": 2}},
+	} {
+		var sessions []compare.Side
+		for n, model := range tt.models {
+			s := session(t, n, 180e3, 250e6, rand.New(rand.NewPCG(7, 7)))
+			for i := range s.Cells {
+				s.Cells[i].Host.CPUModel = model
+			}
+			sessions = append(sessions, s)
+		}
+		r, got := history.Build(sessions, history.Options{Level: history.DefaultLevel}), map[string]int{}
+		for i := range r.Series {
+			if s := &r.Series[i]; s.Metric == runrecord.P50 {
+				got[r.Name(s)] = len(s.Points)
+			}
+		}
+		if diff := cmp.Diff(tt.want, got); diff != "" {
+			t.Errorf("%q (-want +got):\n%s", tt.models, diff)
+		}
+	}
 }
 
 func TestHistoryFindsTheStep(t *testing.T) {

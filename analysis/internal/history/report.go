@@ -117,7 +117,8 @@ func (r *Report) Name(s *Series) string {
 			return s.Cell + " base=" + strings.ReplaceAll(s.Base(), " ", ",")
 		}
 	} else if r.Hosts > 1 {
-		return s.Cell + " host=" + phrase.ShortHash(s.last().Host)
+		host := s.last().host
+		return s.Cell + " host=" + phrase.ShortHash(host.Fingerprint) + phrase.Either(host.CPUModel == "", "", ","+strings.ReplaceAll(host.CPUModel, " ", "-"))
 	}
 	return s.Cell
 }
@@ -364,7 +365,7 @@ func fieldsOf(s *Series, p *Point, change *Change) flat.Row {
 		{"cell", s.Cell},
 		{"key", p.Key},
 		{"kind", p.Kind},
-		{"host", p.Host},
+		{"host", p.host.String()},
 		{"metric", string(s.Metric)},
 		{"unit", s.Unit()},
 		{"better", s.Metric.Better()},

@@ -35,7 +35,7 @@ type MeasuredCase struct {
 	ServerName string             // see runrecord.Record
 	Versions   runrecord.Versions // of another system, from the trials that recorded them
 	Measuring  runrecord.Measuring
-	Host       string            // fingerprint of the machine
+	Host       runrecord.HostID
 	HostName   string            // processor, cores and kernel; the fingerprint if they are unknown
 	Env        map[string]string // environment variables that can change the figures
 	Perturbed  []string          // instruments that slowed the trials down, such as a profiler

@@ -108,7 +108,7 @@ func comparableWith(c, probe *MeasuredCase) bool {
 		c.Case.Topology == probe.Case.Topology &&
 		c.MainIsRate == probe.MainIsRate &&
 		workload.Refuses(&c.Case.Case, workload.UseCeiling) == nil
-	return sameWorkload && c.Host == probe.Host && len(CommonSessions(c, probe)) > 0
+	return sameWorkload && c.Host.Same(probe.Host) && len(CommonSessions(c, probe)) > 0
 }
 
 // CommonSessions returns the sessions that have trials of both cases.

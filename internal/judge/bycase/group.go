@@ -1,6 +1,7 @@
 package bycase
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -25,14 +26,14 @@ type Grouper struct {
 	// Percentiles are taken from each record, even if they are none of runrecord.Metrics. Set it before the first call to Add.
 	Percentiles []runrecord.Metric
 
-	groups   map[string][]*group // by groupKey; several if the versions or the names of the server differ
+	groups   map[string][]*group // by groupKey; several if the CPU's model, or the versions or the names of the server differ
 	order    []*group            // in order of first appearance
 	seenRuns map[string]struct{} // by run ID
 
 	// Caches that let many trials share one copy of a value, to save memory.
 	texts     map[string]string            // see intern
 	configs   map[uint64]map[string]string // by digest
-	hostNames map[string]string            // by fingerprint
+	hostNames map[runrecord.HostID]string
 }
 
 // group is a case under construction.
@@ -65,7 +66,7 @@ func NewGrouper() *Grouper {
 		seenRuns:  map[string]struct{}{},
 		texts:     map[string]string{},
 		configs:   map[uint64]map[string]string{},
-		hostNames: map[string]string{},
+		hostNames: map[runrecord.HostID]string{},
 	}
 }
 
@@ -137,11 +138,12 @@ func (g *Grouper) Cases() []MeasuredCase {
 func (g *Grouper) groupFor(r *runrecord.Record) *group {
 	digest := configDigest(&r.Config)
 	key := groupKey(r, digest)
-	// The versions are not part of the key, because a trial that did not learn them must stay with the others.
-	versions := optional.OrZero(r.Versions)
+	// The versions and the CPU's model are not part of the key, because a trial that did not learn them must stay with the others.
+	versions, host := optional.OrZero(r.Versions), r.HostID()
 	for _, known := range g.groups[key] {
-		if len(known.measured.Versions.ChangesTo(versions)) == 0 && known.measured.ServerName == r.ServerName {
+		if len(known.measured.Versions.ChangesTo(versions)) == 0 && known.measured.ServerName == r.ServerName && known.measured.Host.Same(host) {
 			known.measured.Versions = known.measured.Versions.Or(versions)
+			known.measured.Host.CPUModel = cmp.Or(known.measured.Host.CPUModel, host.CPUModel)
 			return known
 		}
 	}
@@ -150,7 +152,7 @@ func (g *Grouper) groupFor(r *runrecord.Record) *group {
 		sizes:    sizesOf(&r.Case),
 	}
 	if slices.ContainsFunc(g.groups[key], func(known *group) bool { return known.measured.ID == created.measured.ID }) {
-		created.measured.ID = caseID(created.measured.ID + r.ServerName) // only then, so that the case of one session keeps its ID
+		created.measured.ID = caseID(created.measured.ID + r.ServerName + host.CPUModel) // only then, so that the case of one session keeps its ID
 	}
 	g.groups[key] = append(g.groups[key], created)
 	g.order = append(g.order, created)
@@ -176,7 +178,7 @@ func (g *Grouper) newCase(r *runrecord.Record, key string, config map[string]str
 		Build:      r.Build,
 		ServerName: r.ServerName,
 		Versions:   versions,
-		Host:       r.Host.Fingerprint,
+		Host:       r.HostID(),
 		HostName:   g.hostName(&r.Host),
 		Env:        maps.Clone(r.Env),
 		Perturbed:  slices.Clone(r.Perturbed),
@@ -206,10 +208,11 @@ func (g *Grouper) sharedConfig(c *runrecord.Config, digest uint64) map[string]st
 }
 
 func (g *Grouper) hostName(host *runrecord.Host) string {
-	name, known := g.hostNames[host.Fingerprint]
+	id := host.ID()
+	name, known := g.hostNames[id]
 	if !known {
 		name = host.String()
-		g.hostNames[host.Fingerprint] = name
+		g.hostNames[id] = name
 	}
 	return name
 }

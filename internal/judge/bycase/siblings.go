@@ -9,6 +9,7 @@ import (
 
 	"felix/internal/plan/casekey"
 	"felix/internal/plan/workload"
+	"felix/internal/record/runrecord"
 )
 
 // ArmFactor is the factor whose levels are the arms of an A/B session, which are the builds or
@@ -65,7 +66,7 @@ func (s *Siblings) add(level string, c *MeasuredCase) {
 // Siblings groups the cases that differ only in the factor, and in those of their names that go along with it. It also
 // returns the factor's levels in order of appearance. Cases that have no such factor are left out.
 func (n Names) Siblings(list []*MeasuredCase, factor string, along ...string) (groups []*Siblings, levels []string) {
-	byKey := map[string]*Siblings{}
+	byKey, hosts := map[string]*Siblings{}, runrecord.HostSet{}
 	for _, c := range list {
 		level := n.Level(c, factor)
 		if level == "" {
@@ -75,7 +76,7 @@ func (n Names) Siblings(list []*MeasuredCase, factor string, along ...string) (g
 			levels = append(levels, level)
 		}
 		name := casekey.ParseKey(n.Of(c)).Without(factor).Without(along...).String()
-		key := siblingsKey(c, name, factor)
+		key := siblingsKey(c, hosts.Key(c.Host), name, factor)
 		if byKey[key] == nil {
 			byKey[key] = &Siblings{Name: name, Cases: map[string]*MeasuredCase{}, Ambiguous: map[string]bool{}}
 			groups = append(groups, byKey[key])
@@ -86,12 +87,12 @@ func (n Names) Siblings(list []*MeasuredCase, factor string, along ...string) (g
 }
 
 // siblingsKey returns a key that c shares with its siblings, and with no other case.
-func siblingsKey(c *MeasuredCase, sharedName, factor string) string {
+func siblingsKey(c *MeasuredCase, host runrecord.HostID, sharedName, factor string) string {
 	parts := []string{
 		sharedName,
 		workload.KindOf(&c.Case.Case).Name,
 		string(c.Case.LatencyKind()),
-		c.Host,
+		host.String(),
 		strings.Join(c.Perturbed, "+"),
 	}
 	if factor != ArmFactor { // arms may differ in environment variables

@@ -19,17 +19,19 @@ import (
 type SpeedEffects struct {
 	similar map[likeness][]*MeasuredCase
 	pooled  map[pool]speed.Effect
+	hosts   runrecord.HostSet
 }
 
 // likeness is what cases must share for the machine to move their figures alike. They may differ in sizes and counts.
 type likeness struct {
-	host, kind string
-	system     workload.System
-	topology   workload.Topology
-	link       levels.Link
-	load       workload.Load
-	main       runrecord.Metric
-	overload   bool
+	host     runrecord.HostID
+	kind     string
+	system   workload.System
+	topology workload.Topology
+	link     levels.Link
+	load     workload.Load
+	main     runrecord.Metric
+	overload bool
 }
 
 type pool struct {
@@ -37,17 +39,17 @@ type pool struct {
 	metric runrecord.Metric
 }
 
-func likenessOf(c *MeasuredCase) likeness {
+func (e *SpeedEffects) likenessOf(c *MeasuredCase) likeness {
 	k := &c.Case
-	return likeness{c.Host, c.Kind, k.System, k.Topology, k.Link, k.Load, k.ComparedMetrics()[0], k.Overload}
+	return likeness{e.hosts.Key(c.Host), c.Kind, k.System, k.Topology, k.Link, k.Load, k.ComparedMetrics()[0], k.Overload}
 }
 
 // NewSpeedEffects returns the effects that the cases of the sessions show.
 func NewSpeedEffects(sessions ...[]MeasuredCase) *SpeedEffects {
-	e := &SpeedEffects{similar: map[likeness][]*MeasuredCase{}, pooled: map[pool]speed.Effect{}}
+	e := &SpeedEffects{similar: map[likeness][]*MeasuredCase{}, pooled: map[pool]speed.Effect{}, hosts: runrecord.HostSet{}}
 	for _, list := range sessions {
 		for i := range list {
-			like := likenessOf(&list[i])
+			like := e.likenessOf(&list[i])
 			e.similar[like] = append(e.similar[like], &list[i])
 		}
 	}
@@ -57,14 +59,14 @@ func NewSpeedEffects(sessions ...[]MeasuredCase) *SpeedEffects {
 // On returns the effect on m in the given cases, which are the sides or the sessions of one case. It is that of all similar cases,
 // unless these do not fit it.
 func (e *SpeedEffects) On(m runrecord.Metric, own ...*MeasuredCase) speed.Effect {
-	key := pool{likenessOf(own[0]), m}
+	key := pool{e.likenessOf(own[0]), m}
 	pooled, known := e.pooled[key]
 	if !known {
 		pooled = speed.EffectOn(m, samplesOf(m, e.similar[key.likeness])...)
 		e.pooled[key] = pooled
 	}
 	samples := samplesOf(m, own)
-	unlike := func(c *MeasuredCase) bool { return likenessOf(c) != key.likeness }
+	unlike := func(c *MeasuredCase) bool { return e.likenessOf(c) != key.likeness }
 	if pooled.Corrects() && pooled.Suits(samples...) && !slices.ContainsFunc(own, unlike) {
 		return pooled
 	}

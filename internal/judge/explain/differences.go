@@ -47,6 +47,10 @@ func (t *Trials) differences() []Difference {
 			head.set(buildFact, change.Of, change.To)
 		}
 	}
+	if from, to := t.Base[0].HostID(), t.Head[0].HostID(); from.CPUModel != "" && to.CPUModel != "" {
+		base.set(machineFact, "cpu model", from.CPUModel)
+		head.set(machineFact, "cpu model", to.CPUModel)
+	}
 	var out []Difference
 	for _, kind := range factKinds {
 		for _, name := range slices.Sorted(slices.Values(casekey.Differing(casekey.KeyOf(base[kind]), casekey.KeyOf(head[kind])))) {

@@ -18,15 +18,17 @@ type Reading struct {
 // scale is what two readings must share to be compared.
 type scale struct {
 	version int
-	host    string
+	host    runrecord.HostID
 }
+
+func (s scale) same(other scale) bool { return s.version == other.version && s.host.Same(other.host) }
 
 // Of returns the reading of a trial.
 func Of(r *runrecord.Record) Reading {
 	if r.Speed == nil || r.Speed.Version <= 0 || r.Speed.PerSec <= 0 {
 		return Reading{}
 	}
-	return Reading{scale{r.Speed.Version, r.Host.Fingerprint}, math.Log(float64(r.Speed.PerSec))}
+	return Reading{scale{r.Speed.Version, r.Host.ID()}, math.Log(float64(r.Speed.PerSec))}
 }
 
 // Known reports whether the speed was measured.
@@ -34,7 +36,7 @@ func (r Reading) Known() bool { return r != Reading{} }
 
 // Over returns the speed of r divided by that of base, or NaN if the two cannot be compared.
 func (r Reading) Over(base Reading) float64 {
-	if !r.Known() || r.scale != base.scale {
+	if !r.Known() || !r.scale.same(base.scale) {
 		return math.NaN()
 	}
 	return math.Exp(r.log - base.log)
@@ -60,7 +62,7 @@ func Typical(readings []Reading) Reading {
 
 func logsOn(s scale, readings []Reading) (logs []float64) {
 	for _, r := range readings {
-		if r.Known() && r.scale == s {
+		if r.Known() && r.scale.same(s) {
 			logs = append(logs, r.log)
 		}
 	}
@@ -96,7 +98,7 @@ func (s Sample) Range() float64 {
 func (s Sample) points() (points []stat.Point) {
 	on := s.Speed().scale
 	for i, r := range s.Readings {
-		if r.Known() && r.scale == on && stat.Positive(s.Values[i]) {
+		if r.Known() && r.scale.same(on) && stat.Positive(s.Values[i]) {
 			points = append(points, stat.Point{X: r.log, Y: math.Log(s.Values[i])})
 		}
 	}

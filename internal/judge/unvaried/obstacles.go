@@ -43,9 +43,9 @@ func (o Obstacles) stands(base, head Side, metrics []runrecord.Metric) bool {
 	measured := len(base.Trials) > 0 && len(head.Trials) > 0
 	switch o {
 	case UnknownHost:
-		return base.Host == "" || head.Host == ""
+		return base.Host.Fingerprint == "" || head.Host.Fingerprint == ""
 	case OtherHost:
-		return len(Host.Count(base, head)) > 1
+		return len(Host.Count(base, head)) > 1 || len(CPUModel.Count(base, head)) > 1
 	case Instrumented:
 		return len(Instruments.Count(base, head)) > 0
 	case DistortingBuild:

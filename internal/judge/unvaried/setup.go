@@ -15,6 +15,7 @@ type Aspect uint8
 
 const (
 	Host        Aspect = iota // its fingerprint
+	CPUModel                  // see runrecord.HostID
 	BuildFlags                // those that distort figures
 	Instruments               // that slow the trial down
 	Profile                   // "with" or "without" a profile that guides the compiler
@@ -29,9 +30,10 @@ const (
 type Setup [aspectCount]string
 
 // SetupOf returns the setup of trials with the given host, build and instruments.
-func SetupOf(host string, b *runrecord.Build, instruments []string) Setup {
+func SetupOf(host runrecord.HostID, b *runrecord.Build, instruments []string) Setup {
 	s := Setup{
-		Host: host, BuildFlags: strings.Join(b.DistortingFlags(), "+"), Instruments: strings.Join(instruments, "+"),
+		Host: host.Fingerprint, CPUModel: host.CPUModel,
+		BuildFlags: strings.Join(b.DistortingFlags(), "+"), Instruments: strings.Join(instruments, "+"),
 		Profile: phrase.Either(b.PGO, "with", "without"), Bench: optional.OrZero(b.BenchDigest), Go: b.Go, QuicGo: optional.OrZero(b.QuicGo),
 	}
 	if b.BinarySHA256 != nil {

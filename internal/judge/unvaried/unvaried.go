@@ -18,7 +18,7 @@ import (
 type Side struct {
 	Name   string
 	Case   *runrecord.Case // may be nil without Trials
-	Host   string
+	Host   runrecord.HostID
 	Env    map[string]string
 	Trials []Conditions
 
@@ -30,7 +30,7 @@ type Side struct {
 func SideOf(name string, records []*runrecord.Record) Side {
 	s := Side{Name: name, Setups: map[Setup]int{}, Measuring: runrecord.MeasuringOf(records...)}
 	for _, r := range records {
-		s.Case, s.Host, s.Env = &r.Case, r.Host.Fingerprint, r.Env
+		s.Case, s.Host, s.Env = &r.Case, r.HostID(), r.Env
 		s.Trials = append(s.Trials, Of(r))
 		s.Setups[SetupOf(s.Host, &r.Build, r.Perturbed)]++
 	}
@@ -72,7 +72,7 @@ func Find(sides ...Side) (found Differences) {
 func (c Condition) follows(a, b *Side) bool {
 	x, y := a.Case, b.Case
 	otherProgram := x.System != y.System || x.Probe != y.Probe // each has its own use of threads
-	placed := x.Procs != y.Procs || x.CPUs != y.CPUs || a.Host != b.Host
+	placed := x.Procs != y.Procs || x.CPUs != y.CPUs || !a.Host.Same(b.Host)
 	threadsAsked := placed || otherProgram || a.Env["GOMAXPROCS"] != b.Env["GOMAXPROCS"]
 	switch c {
 	case ServerThreads, ThreadSwitch:
@@ -86,7 +86,7 @@ func (c Condition) follows(a, b *Side) bool {
 	case TimerSlack:
 		return x.TimerSlack != y.TimerSlack && !otherProgram
 	default:
-		return (x.Awake != y.Awake || a.Host != b.Host) && !otherProgram
+		return (x.Awake != y.Awake || !a.Host.Same(b.Host)) && !otherProgram
 	}
 }
 

@@ -199,7 +199,11 @@ func unfitReasons(found unvaried.Obstacles, base, head unvaried.Side) (reasons [
 		reasons = append(reasons, Reason{Code: CodeUnusable}.Saying(format, args...))
 	}
 	if found.Has(unvaried.OtherHost) {
-		add("the trials ran on different hosts, which cannot be compared: %s", formatCounts(unvaried.Host.Count(base, head)))
+		hosts := unvaried.Host.Count(base, head)
+		if len(hosts) < 2 {
+			hosts = unvaried.CPUModel.Count(base, head)
+		}
+		add("the trials ran on different hosts, which cannot be compared: %s", formatCounts(hosts))
 	}
 	if found.Has(unvaried.Instrumented) {
 		add("instruments disturbed the trials: %s", formatCounts(unvaried.Instruments.Count(base, head)))

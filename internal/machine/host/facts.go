@@ -33,6 +33,10 @@ type Info struct {
 	CPU        *string `json:"cpu"`   // model name
 	Cores      int     `json:"cores"` // logical CPUs that this process may use
 	GOMAXPROCS int     `json:"gomaxprocs"`
+	// CPUModel tells processors of one name apart, because a hypervisor may call several generations just "AMD EPYC". It is
+	// "family 25 model 1" on x86, and "implementer 0x41 part 0xd0c" on ARM. Stored hosts have got their fingerprint without it, so
+	// it is compared beside that; see runrecord.HostID.
+	CPUModel *string `json:"cpu_model"`
 	// Topology is that of the whole machine. It is no part of the fingerprint, which stored hosts have got without it.
 	Topology *sched.Shape `json:"topology"`
 
@@ -130,18 +134,19 @@ func (i *Info) readSysctls(root fs.FS) {
 	}
 }
 
-// readProcessor sets CPU, Virtualised and Virtualisation.
+// readProcessor sets CPU, CPUModel, Virtualised and Virtualisation.
 func (i *Info) readProcessor(root fs.FS) {
 	cpuInfo, err := fs.ReadFile(root, "proc/cpuinfo")
-	model, hypervisorFlag := parseCPUInfo(cpuInfo)
-	switch {
-	case err != nil:
-		i.setUnavailable("cpu", procfs.ErrorText(err))
-	case model == "":
-		i.setUnavailable("cpu", "/proc/cpuinfo names no model")
-	default:
-		i.CPU = &model
+	name, model, hypervisorFlag := parseCPUInfo(cpuInfo)
+	known := func(fact, value string) *string {
+		if err != nil {
+			i.setUnavailable(fact, procfs.ErrorText(err))
+		} else if value == "" {
+			i.setUnavailable(fact, "/proc/cpuinfo names no model")
+		}
+		return optional.NonZero(value)
 	}
+	i.CPU, i.CPUModel = known("cpu", name), known("cpu_model", model)
 	// Even without /proc/cpuinfo, the firmware may name a virtual machine.
 	i.readVirtualisation(root, cpuInfo, hypervisorFlag)
 }
@@ -213,10 +218,10 @@ func (i *Info) readQuota(root fs.FS) {
 	}
 }
 
-// parseCPUInfo parses /proc/cpuinfo. It returns the first model name, and whether the flags of a CPU
+// parseCPUInfo parses /proc/cpuinfo. It returns the first model name, the value of Info.CPUModel, and whether the flags of a CPU
 // include "hypervisor".
-func parseCPUInfo(b []byte) (model string, hypervisor bool) {
-	var implementer, part string
+func parseCPUInfo(b []byte) (name, model string, hypervisor bool) {
+	var family, number, implementer, part string
 	for line := range strings.Lines(string(b)) {
 		key, value, ok := strings.Cut(line, ":")
 		if !ok {
@@ -225,7 +230,11 @@ func parseCPUInfo(b []byte) (model string, hypervisor bool) {
 		key, value = strings.TrimSpace(key), strings.TrimSpace(value)
 		switch key {
 		case "model name", "Model", "cpu model":
-			model = cmp.Or(model, value)
+			name = cmp.Or(name, value)
+		case "cpu family":
+			family = cmp.Or(family, value)
+		case "model":
+			number = cmp.Or(number, value)
 		case "CPU implementer":
 			implementer = value
 		case "CPU part":
@@ -234,10 +243,14 @@ func parseCPUInfo(b []byte) (model string, hypervisor bool) {
 			hypervisor = hypervisor || slices.Contains(strings.Fields(value), "hypervisor")
 		}
 	}
-	if model == "" && implementer != "" && part != "" { // arm64 shows no model name
-		model = "arm implementer " + implementer + " part " + part
+	switch {
+	case family != "" && number != "":
+		model = "family " + family + " model " + number
+	case implementer != "" && part != "":
+		model = "implementer " + implementer + " part " + part
+		name = cmp.Or(name, "arm "+model) // arm64 shows no model name
 	}
-	return model, hypervisor
+	return name, model, hypervisor
 }
 
 // readVirtualisation sets Virtualised and Virtualisation. cpuInfo is the content of /proc/cpuinfo,

@@ -23,7 +23,7 @@ func (i *Info) read(fs.FS) {
 	} else {
 		i.setUnavailable("virtualised", "sysctl kern.hv_vmm_present: "+err.Error())
 	}
-	for _, name := range []string{"virtualisation", "cpu_quota_cores", "rmem_max_bytes", "wmem_max_bytes", "governor", "topology"} {
+	for _, name := range []string{"cpu_model", "virtualisation", "cpu_quota_cores", "rmem_max_bytes", "wmem_max_bytes", "governor", "topology"} {
 		i.setUnavailable(name, procfs.OnlyLinux)
 	}
 }

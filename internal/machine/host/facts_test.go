@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/machine/sched"
 	"felix/internal/testkit/proctest"
 )
@@ -95,6 +97,34 @@ func TestARMAndBareMetal(t *testing.T) {
 		checkReasons(t, i)
 		if *i.CPU != tt.model || !reflect.DeepEqual(i.Virtualised, tt.virtualised) {
 			t.Errorf("%s: CPU %q virtualised %v", tt.name, *i.CPU, i.Virtualised)
+		}
+	}
+}
+
+// Two generations of one name get one fingerprint, as in stored records, and differ in their model.
+func TestCPUModel(t *testing.T) {
+	const epyc = "model name\t: AMD EPYC\nstepping\t: 1\n"
+	read := func(cpuinfo string) Info {
+		i := Info{Unavailable: map[string]string{}}
+		i.readLinux(proctest.Files(map[string]string{"proc/cpuinfo": cpuinfo}))
+		checkReasons(t, i)
+		return i
+	}
+	for _, tt := range []struct {
+		cpuinfo string
+		want    *string
+	}{
+		{"cpu family\t: 25\nmodel\t\t: 1\n" + epyc, new("family 25 model 1")},
+		{"cpu family\t: 26\nmodel\t\t: 2\n" + epyc, new("family 26 model 2")},
+		{"CPU implementer\t: 0x41\nCPU part\t: 0xd08\n" + epyc, new("implementer 0x41 part 0xd08")},
+		{"model\t\t: IBM pSeries\n" + epyc, nil},
+	} {
+		got, without := read(tt.cpuinfo), read(epyc)
+		if diff := cmp.Diff(tt.want, got.CPUModel); diff != "" {
+			t.Errorf("%q (-want +got):\n%s", tt.cpuinfo, diff)
+		}
+		if got.fingerprint() != without.fingerprint() {
+			t.Errorf("%q: the model changes the fingerprint", tt.cpuinfo)
 		}
 	}
 }

@@ -80,6 +80,7 @@ type Clock struct {
 type hostFacts struct {
 	OS     string `json:"os"`
 	CPU    string `json:"cpu"`
+	Model  string `json:"cpu_model"`
 	Cores  int    `json:"cores"`
 	Kernel string `json:"kernel"`
 }
@@ -99,11 +100,14 @@ func (h *Host) HidesThreads() bool {
 	return system != "" && system != "linux"
 }
 
-// String describes the machine, for example "AMD EPYC, 2 cores, kernel 6.18.44". If none of these facts is known, it returns
+// String describes the machine, for example "AMD EPYC family 25 model 1, 2 cores, kernel 6.18.44". If none of these facts is known, it returns
 // the fingerprint.
 func (h *Host) String() string {
 	f := h.facts()
 	var parts []string
+	if !strings.HasSuffix(f.CPU, f.Model) { // an ARM without a name is called after its model
+		f.CPU = strings.TrimSpace(f.CPU + " " + f.Model)
+	}
 	if f.CPU != "" {
 		parts = append(parts, f.CPU)
 	}

@@ -54,7 +54,7 @@ func fittest(candidates []candidate, others []Found) (best []candidate) {
 // fitTo returns what speaks for comparing c with other, with which it has so many cases in common. The weightiest comes first.
 func (c candidate) fitTo(other Found, common int) []float64 {
 	a, b := c.session, other.Session
-	alike := score(a.Host.Fingerprint == b.Host.Fingerprint, a.Kind == b.Kind, c.hasLikeArm(other), c.kinship == itself)
+	alike := score(a.Host.ID().Same(b.Host.ID()), a.Kind == b.Kind, c.hasLikeArm(other), c.kinship == itself)
 	return append([]float64{float64(common)}, alike...)
 }
 

@@ -114,7 +114,7 @@ func eachSummary(s *store.Session, visit func(*runrecord.Record)) {
 func (c candidate) repeats(other candidate) bool {
 	a, b := c.session, other.session
 	grids := a.Kind == store.SessionKindGrid && b.Kind == a.Kind && c.whole && other.whole
-	return grids && a.Grid.Digest == b.Grid.Digest && a.Host.Fingerprint == b.Host.Fingerprint &&
+	return grids && a.Grid.Digest == b.Grid.Digest && a.Host.ID().Same(b.Host.ID()) &&
 		a.Label == b.Label && c.kinship != edited
 }
 

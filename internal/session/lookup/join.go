@@ -91,7 +91,7 @@ func (f Finder) fitOfCase(c candidate, key string, own conditions, ofOthers []ma
 		if !has || c.found().is(other) {
 			continue
 		}
-		fit := score(true, own.host == theirs.host, own.perturbed == theirs.perturbed, c.hasLikeArm(other), c.kinship == itself)
+		fit := score(true, own.host.Same(theirs.host), own.perturbed == theirs.perturbed, c.hasLikeArm(other), c.kinship == itself)
 		if slices.Compare(fit, best) > 0 {
 			best = fit
 		}
@@ -101,7 +101,7 @@ func (f Finder) fitOfCase(c candidate, key string, own conditions, ofOthers []ma
 
 // conditions must be alike in two measurements of a case that are compared.
 type conditions struct {
-	host      string
+	host      runrecord.HostID
 	perturbed bool // by an instrument, such as a profiler
 }
 
@@ -111,7 +111,7 @@ func recordedCases(s *store.Session) map[string]conditions {
 	cases := map[string]conditions{}
 	eachSummary(s, func(r *runrecord.Record) {
 		if _, known := cases[r.Case.Key]; !known && !r.Interrupted {
-			cases[r.Case.Key] = conditions{host: s.MemberWith(r.Case.Key).Host.Fingerprint, perturbed: len(r.Perturbed) > 0}
+			cases[r.Case.Key] = conditions{host: s.MemberWith(r.Case.Key).Host.ID(), perturbed: len(r.Perturbed) > 0}
 		}
 	})
 	return cases

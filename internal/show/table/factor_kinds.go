@@ -115,15 +115,15 @@ const (
 // circumstances describes how a case was measured. Among other systems, the guarantee says best whether messages may be
 // lost. To distinguish cases of Felix, "lossless" and the other factors are enough.
 func circumstances(c *bycase.MeasuredCase, otherSystems bool) casekey.Key {
-	kind, commit, host, built := c.Kind, abbreviate(c.Build.Commit, sourceIDLen), c.Host, c.Build.DistortingFlags()
+	kind, commit, host, built := c.Kind, abbreviate(c.Build.Commit, sourceIDLen), c.Host.Fingerprint, c.Build.DistortingFlags()
 	if c.Case.Probe != workload.ProbeNone {
 		kind = "" // the "probe" factor already shows it
 	}
 	if optional.OrZero(c.Build.Dirty) {
 		commit += "-DIRTY"
 	}
-	if c.HostName != c.Host { // more than the fingerprint is known
-		host = c.HostName + " (" + abbreviate(&c.Host, fingerprintLen) + ")"
+	if c.HostName != host { // more than the fingerprint is known
+		host = c.HostName + " (" + abbreviate(&c.Host.Fingerprint, fingerprintLen) + ")"
 	}
 	if c.Build.PGO {
 		built = append(built, "pgo")

@@ -51,7 +51,7 @@ func printSessionMetadata(stdout io.Writer, s *store.Session) {
 		}
 		printLine(stdout, "order", "%s", order)
 	}
-	printLine(stdout, "host", "%s", s.Host.Fingerprint)
+	printLine(stdout, "host", "%s", s.Host.ID())
 	printLine(stdout, "build", "%s", buildText(&s.Build))
 	if s.BinarySHA256 != nil {
 		printLine(stdout, "binary", "%s", *s.BinarySHA256)

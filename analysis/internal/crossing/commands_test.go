@@ -202,7 +202,7 @@ func bisect(t *testing.T, base, head *server) (int, string) {
 		pairs, err := pairing.Pairs(records)
 		must(t, err)
 		if side, seen := regression.SideOf(pairs, level); side != want {
-			t.Errorf("%s: a %s commit is %s: %s", &regression, want, side, seen)
+			t.Errorf("%s: a %s commit is %s: %s", verdicts.Effect(&regression), want, side, seen)
 		}
 	}
 	return found, output

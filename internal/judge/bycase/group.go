@@ -131,6 +131,7 @@ func (g *Grouper) Cases() []MeasuredCase {
 		c.markSlowTrials(c.allowForMachine(effects))
 		c.setMarks(group.mixedSizes)
 	}
+	markSlowPairs(cases)
 	return cases
 }
 

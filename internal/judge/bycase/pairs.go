@@ -6,6 +6,7 @@ import (
 
 	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
+	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 )
 
@@ -58,4 +59,32 @@ func valuesByPair(c *MeasuredCase, metric runrecord.Metric) map[int]pairing.Valu
 		}
 	}
 	return values
+}
+
+// markSlowPairs gives base and head of an A/B session the slow trials that its gate counts.
+func markSlowPairs(cases []MeasuredCase) {
+	for i := range cases {
+		head := &cases[i]
+		if head.Arm != pairing.Head {
+			continue
+		}
+		k := slices.IndexFunc(cases, func(c MeasuredCase) bool {
+			return c.Arm == pairing.Base && c.CaseID() == head.CaseID() && len(CommonSessions(&c, head)) == 1
+		})
+		if k < 0 {
+			continue
+		}
+		base, m := &cases[k], head.Main.Metric
+		pairs, ofBase, ofHead := PairsOf(base, head, m), valuesByPair(base, m), valuesByPair(head, m)
+		slow := pairing.CountSlow(&pairs, m)
+		base.SlowModes, head.SlowModes = stat.ClopperPearson(slow.Base, slow.N, stat.Confidence), stat.ClopperPearson(slow.Head, slow.N, stat.Confidence)
+		for _, c := range []*MeasuredCase{base, head} {
+			for n := range c.Trials {
+				t := &c.Trials[n]
+				b, h := ofBase[t.Pair].Figure, ofHead[t.Pair].Figure
+				inBase, inHead := slow.In(b, h)
+				t.Slow = t.Used() && min(b, h) > 0 && (c == base && inBase || c == head && inHead)
+			}
+		}
+	}
 }

@@ -170,21 +170,19 @@ func (in *explainInput) addVerdict(result Result) {
 	}
 	for _, mode := range v.Modes {
 		if mode.Regression {
-			extraCase := slowVersusFast(in.caseNamed(mode.Case), float64(mode.Limit), in.experiment.Sides().Arm(in.head))
+			extraCase := slowVersusFast(in.caseNamed(mode.Case), mode.SlowTrials, in.experiment.Sides().Arm(in.head))
 			in.cases = append(in.cases, extraCase)
 		}
 	}
 }
 
 // slowVersusFast returns a comparison of head's slow trials with head's fast trials. It explains an
-// intermittent regression, in which only some trials are slow and the median hardly moves. A trial
-// is slow if the case's main metric is worse than limit.
-func slowVersusFast(c *explain.Trials, limit float64, head string) explain.Trials {
+// intermittent regression, in which only some trials are slow and the median hardly moves.
+func slowVersusFast(c *explain.Trials, rule pairing.SlowTrials, head string) explain.Trials {
 	mainMetric := c.Case.ComparedMetrics()[0]
-	minSpeed := mainMetric.Speed(limit) // Speed converts any metric so that higher is better
 	var slow, fast []*runrecord.Record
-	for _, r := range c.Head {
-		if mainMetric.Speed(mainMetric.Value(r)) < minSpeed {
+	for i, r := range c.Head {
+		if _, isSlow := rule.In(mainMetric.Value(c.Base[i]), mainMetric.Value(r)); isSlow {
 			slow = append(slow, r)
 		} else {
 			fast = append(fast, r)

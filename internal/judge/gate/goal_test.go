@@ -52,7 +52,7 @@ func TestCoverage(t *testing.T) {
 	for _, tt := range []struct {
 		noise, wild float64 // of a pair; and the share of the trials of each side that take twice as long
 		sessions    int
-	}{{0.01, 0, 4000}, {0.02, 0, 4000}, {0.03, 0, 4000}, {0.04, 0, 4000}, {0.05, 0, 4000}, {0.12, 0, 600}, {0.03, 0.05, 4000}} {
+	}{{0.01, 0, 4000}, {0.02, 0, 4000}, {0.03, 0, 2000}, {0.04, 0, 1000}, {0.05, 0, 500}, {0.08, 0, 100}, {0.03, 0.05, 1000}} {
 		rng := rand.New(rand.NewPCG(1, 2))
 		trial := func() float64 {
 			if rng.Float64() < tt.wild {

@@ -48,7 +48,7 @@ func (p Pair) MarshalJSON() ([]byte, error) {
 type SlowExcess struct {
 	Server string `json:"server"`
 	Other  string `json:"other"`
-	verdict.SlowTrials
+	pairing.SlowTrials
 }
 
 // IsApart reports whether the two may get different ranks.
@@ -183,7 +183,7 @@ func (r *Ranking) roundsNeeded(gaps []float64) int {
 
 // slowExcess returns nil unless s has more slow trials than other.
 func slowExcess(m runrecord.Metric, s, other *Server) *SlowExcess {
-	slow := verdict.CountSlow(valuesOf(m, other, s), m)
+	slow := pairing.CountSlow(valuesOf(m, other, s), m)
 	if slow.Excess() == 0 {
 		return nil
 	}

@@ -27,20 +27,38 @@ type Sequence struct {
 // NewSequence returns the test of ds, which must be finite and in the order of their measuring.
 func NewSequence(ds []float64) Sequence {
 	s := Sequence{ds: ds, spreads: make([]float64, len(ds))}
-	for i := 2; i < len(ds); i++ {
-		s.spreads[i] = robustSpread(ds[:i])
+	sorted := make([]float64, 0, len(ds))
+	for i, d := range ds {
+		if i >= 2 {
+			s.spreads[i] = robustSpread(sorted)
+		}
+		at, _ := slices.BinarySearch(sorted, d)
+		sorted = slices.Insert(sorted, at, d)
 	}
 	return s
 }
 
 // robustSpread estimates a standard deviation from the median absolute deviation, which an outlier does not inflate.
-func robustSpread(ds []float64) float64 {
+func robustSpread(sorted []float64) float64 {
 	const perMedianDeviation = 1.4826 // of a normal distribution
-	centre, deviations := Median(ds), make([]float64, len(ds))
-	for i, d := range ds {
-		deviations[i] = math.Abs(d - centre)
+	n := len(sorted)
+	centre := (sorted[(n-1)/2] + sorted[n/2]) / 2
+	largest := func(count int) (deviation float64) { // takes so many of the largest away, which lie at the ends, and returns the last
+		for range count {
+			below, above := centre-sorted[0], sorted[len(sorted)-1]-centre
+			if deviation = max(below, above); below > above {
+				sorted = sorted[1:]
+			} else {
+				sorted = sorted[:len(sorted)-1]
+			}
+		}
+		return deviation
 	}
-	return perMedianDeviation * Median(deviations)
+	median := largest((n + 1) / 2)
+	if n%2 == 0 {
+		median = (median + largest(1)) / 2
+	}
+	return perMedianDeviation * median
 }
 
 // Mirrored returns the test of the negated differences.

@@ -48,7 +48,7 @@ func higherShares(c *pairing.PairedCase, all []evidence.Shares) (faults Faults) 
 func findUnread(c *pairing.PairedCase) (f Fault, suspect bool) {
 	f, _ = countFaults(c, evidence.IsUnread)
 	f.Unread = true
-	found := Faults{f}.found()
+	found := Faults{f}.Found()
 	found.Level = DefaultAlpha // such trials only forbid a pass, and so raise no false alarm
 	return f, found.Weight() != evidence.Clear
 }

@@ -12,7 +12,6 @@ import (
 	"felix/internal/judge/stat"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
-	"felix/internal/small/phrase"
 )
 
 // A fault of the system is a fact, not a sample: after one in head, the gate cannot pass. Every trial counts, also those of the
@@ -174,8 +173,8 @@ func (fs Faults) InHead() bool {
 	return slices.ContainsFunc(fs, func(f Fault) bool { return f.Head > 0 })
 }
 
-// found adds up the cases, apart for each kind of evidence: one kind in base does not excuse another in head.
-func (fs Faults) found() evidence.Found {
+// Found adds up the cases, apart for each kind of evidence: one kind in base does not excuse another in head.
+func (fs Faults) Found() evidence.Found {
 	const kinds = 2 // of evidence that the exact test can blame head for: faults and outliers
 	var found evidence.Found
 	for _, f := range fs {
@@ -197,7 +196,7 @@ func (fs Faults) found() evidence.Found {
 
 // inTotal reports whether something holds for all trials with a fault, or for all outliers.
 func (fs Faults) inTotal(holds func(evidence.Count) bool) bool {
-	found := fs.found()
+	found := fs.Found()
 	return holds(found.Faults) || holds(found.Outliers)
 }
 
@@ -206,14 +205,14 @@ func (fs Faults) weight() evidence.Weight {
 	if !fs.InHead() {
 		return evidence.Clear
 	}
-	return max(evidence.Suspect, fs.found().Weight())
+	return max(evidence.Suspect, fs.Found().Weight())
 }
 
 // BlameHead reports whether the evidence makes head guilty.
 func (fs Faults) BlameHead() bool { return fs.weight() == evidence.Guilty }
 
-// guiltyShares returns the first shares that make head guilty, or nil.
-func (fs Faults) guiltyShares() *evidence.Shares {
+// GuiltyShares returns the first shares that make head guilty, or nil.
+func (fs Faults) GuiltyShares() *evidence.Shares {
 	for _, f := range fs {
 		if f.Shares != nil && f.Shares.Weight == evidence.Guilty {
 			return f.Shares
@@ -233,7 +232,7 @@ func (fs Faults) LeaveNoFigures() bool {
 
 // certain reports whether head is to blame, whatever base may still show.
 func (fs Faults) certain() bool {
-	return fs.guiltyShares() != nil || fs.inTotal(func(t evidence.Count) bool { return t.Head >= certainFaults && t.Base == 0 })
+	return fs.GuiltyShares() != nil || fs.inTotal(func(t evidence.Count) bool { return t.Head >= certainFaults && t.Base == 0 })
 }
 
 // wanted returns the cases that need more pairs, given the outcome on the measured values and those that it has not decided.
@@ -293,33 +292,6 @@ func (fs Faults) mended() (notes []Reason) {
 		}
 	}
 	return notes
-}
-
-// Summary returns both counts for a headline, given the names of the arms: "lost messages in 5 trials of head, 0 of base".
-func (fs Faults) Summary(head, base string) string {
-	found := fs.found()
-	var causes []finding.Cause
-	for _, f := range fs {
-		if f.Head > 0 && !f.Unread {
-			causes = append(causes, f.Causes...)
-		}
-	}
-	shares := fs.guiltyShares()
-	if shares == nil && found.Faults.Head+found.Outliers.Head == 0 && len(found.Shares) > 0 {
-		shares = &found.Shares[0]
-	}
-	what, total := "faults", found.Faults
-	switch causes = slices.Compact(causes); {
-	case shares != nil:
-		return fmt.Sprintf("more messages %s in %s than in %s", shares.Kind, head, base)
-	case total.Head == 0 && found.Outliers.Head == 0:
-		what, total = string(finding.CauseUnchecked), found.Unread
-	case total.Head == 0:
-		what, total = "several times worse", found.Outliers
-	case len(causes) == 1:
-		what = string(causes[0])
-	}
-	return fmt.Sprintf("%s in %s of %s, %d of %s", what, phrase.Count(total.Head, "trial"), head, total.Base, base)
 }
 
 func (f *Fault) reason(code Code) Reason {

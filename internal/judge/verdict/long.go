@@ -113,11 +113,6 @@ func (j *judge) wantedLong() (cases []string) {
 // IsSoak reports whether the result is of a metric that only a long case judges.
 func (r *MetricResult) IsSoak() bool { return r.Denominator > 0 }
 
-// beyondBase converts a share by which such a metric is worse, such as a margin, to the amount that head then has more than base.
-func (r *MetricResult) beyondBase(worse float64) string {
-	return phrase.Quantity(r.Metric.Unit(), worse*r.Denominator)
-}
-
 // soakWords returns what such a metric says of both sides, as the format and the arguments of a Reason.
 func (r *MetricResult) soakWords() (format string, args []any) {
 	what := map[runrecord.Metric]string{
@@ -138,9 +133,6 @@ func (r *MetricResult) Sentence() string {
 	return fmt.Sprintf("the %s is %s", r.Metric.Info().PlainName, r.Words())
 }
 
-// WouldSuspect returns how much more than base head must have of a metric that IsSoak, to look worse.
-func (r *MetricResult) WouldSuspect() string { return r.beyondBase((r.FailMargin + r.PassMargin) / 2) }
-
 // worseAnywhere returns the share by which head is worse, or what a quiet machine would make of a metric that IsSoak, if that is more.
 func (r *MetricResult) worseAnywhere() float64 {
 	if !r.IsSoak() {
@@ -153,7 +145,7 @@ func (r *MetricResult) worseAnywhere() float64 {
 // failsBeyond words the fail margin.
 func (r *MetricResult) failsBeyond() string {
 	if r.IsSoak() {
-		return r.beyondBase(r.FailMargin) + " apart"
+		return phrase.Quantity(r.Metric.Unit(), r.FailMargin*r.Denominator) + " apart"
 	}
 	return MarginText(r.Metric, r.FailMargin)
 }

@@ -225,7 +225,7 @@ func atFailMargins(rng *rand.Rand) (base, head life) {
 // The long case gets the pairs that a budget of 45 minutes leaves it.
 func TestLongCaseSimulated(t *testing.T) {
 	racetest.Only(t, racetest.Simulations)
-	const gates, pairsToPass, pairsToFail = 1000, 5, 10
+	const gates, PairsToPass, pairsToFail = 1000, 5, 10
 	harmless := func(s tally) bool { return s.fail == 0 && s.pass >= 0.97 }
 	found := func(least float64) func(tally) bool { return func(s tally) bool { return s.fail >= least } }
 	for _, tt := range []struct {
@@ -259,7 +259,7 @@ func TestLongCaseSimulated(t *testing.T) {
 				v := replayed(spec, g.Cases)
 				if sum.pairs += float64(v.Pairs); v.Outcome == verdict.Fail {
 					sum.fail++
-				} else if v.Outcome == verdict.Pass && v.Pairs <= pairsToPass {
+				} else if v.Outcome == verdict.Pass && v.Pairs <= PairsToPass {
 					sum.pass++
 				}
 			}

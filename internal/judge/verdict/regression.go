@@ -65,13 +65,13 @@ func (r *Regression) SideOf(cases []pairing.PairedCase, level float64) (side Sid
 }
 
 // slowTrialsOf counts them as a gate does.
-func slowTrialsOf(c *pairing.PairedCase) SlowTrials {
+func slowTrialsOf(c *pairing.PairedCase) pairing.SlowTrials {
 	m := c.Case.ComparedMetrics()[0]
 	if !m.Info().Meaningful(&c.Case) {
-		return SlowTrials{}
+		return pairing.SlowTrials{}
 	}
 	values := pairing.Judged(pairing.Valid(c.Complete()), m)
-	return CountSlow(&values, m)
+	return pairing.CountSlow(&values, m)
 }
 
 // sideOfMetric is SideOf for a metric that got worse. It tests whether head is significantly above or
@@ -81,7 +81,7 @@ func (r *Regression) sideOfMetric(c *pairing.PairedCase, level float64) (side Si
 	values := pairing.Judged(pairing.Valid(pairs), r.Metric)
 	changes := values.Changes()
 	summary = fmt.Sprintf("%s %s, n=%d", r.Metric.Label(), values.Estimate().Words(), len(changes))
-	var slow SlowTrials
+	var slow pairing.SlowTrials
 	if pairing.SoakFloor(r.Metric) == 0 { // the pairs of a long case are too dear to wait for a slow mode
 		slow = slowTrialsOf(c)
 	}
@@ -223,20 +223,6 @@ func (r *Regression) Check() error {
 	return nil
 }
 
-func (r *Regression) String() string {
-	switch {
-	case r.Metric != "":
-		return fmt.Sprintf("%s: %s is %s", r.Case, r.Metric.Label(), MarginText(r.Metric, r.Worse))
-	case r.Anomaly != "":
-		return fmt.Sprintf("%s: %s of the trials have over %s of their messages %s, and %s before",
-			r.Case, measuredShare(r.FaultyBad), fmt.Sprintf("%.4g %%", 100*r.ShareFrom), r.Anomaly, measuredShare(r.FaultyGood))
-	case r.SlowFrom > 0:
-		return fmt.Sprintf("%s: %s of the trials are slow, and %s before",
-			r.Case, measuredShare(r.FaultyBad), measuredShare(r.FaultyGood))
-	}
-	return fmt.Sprintf("%s: %s of the trials have a fault", r.Case, measuredShare(r.FaultyBad))
-}
-
 // RegressionOf picks the regression of a failed verdict that is easiest to detect again: preferably slow
 // trials, which leave the metric of their case with two modes, then a metric, then faults. It returns false if the verdict has no regression.
 func RegressionOf(v *Verdict) (r Regression, found bool) {
@@ -299,6 +285,3 @@ func mostFaults(faults Faults) (r Regression, found bool) {
 	}
 	return r, found
 }
-
-// measuredShare formats a measured fraction as a percentage with about three digits.
-func measuredShare(share float64) string { return phrase.Percent(share) + " %" }

@@ -137,7 +137,7 @@ func (j *judge) likelyPairs(e *examinedCase) int {
 	}
 	for i := range j.Modes {
 		if mode := &j.Modes[i]; mode.Case == e.paired.Name && s.suspects(mode) {
-			toPass = max(toPass, float64(mode.pairsToPass()*len(e.pairs)/mode.N))
+			toPass = max(toPass, float64(mode.PairsToPass()*len(e.pairs)/mode.N))
 		}
 	}
 	pairs := max(int(min(toPass, toFail, float64(s.MaxPairs))), s.FirstStop(), len(e.pairs)+1)

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 )
@@ -13,7 +14,7 @@ import (
 type SlowModeResult struct {
 	Case   string           `json:"cell"`   // name of the benchmark case
 	Metric runrecord.Metric `json:"metric"` // by which a trial is slow
-	SlowTrials
+	pairing.SlowTrials
 
 	// Fisher's exact test of "head has more slow trials".
 	P          Number `json:"p"`          // one-sided p-value
@@ -41,7 +42,7 @@ func (s *Spec) compareSlowTrials(e *examinedCase, cases int, ended bool) SlowMod
 	const minPairs = 8 // fewer trials show no pattern
 	metric := e.mainMetric()
 	values := valuesOf(e, metric)
-	slow := CountSlow(&values.Values, metric)
+	slow := pairing.CountSlow(&values.Values, metric)
 	r := SlowModeResult{
 		Case:       e.paired.Name,
 		Metric:     metric,

@@ -33,7 +33,7 @@ func outcomeText(o verdict.Outcome, failure string) string {
 // faultHeadline returns the outcome with the counts of faults: "FAIL: crash in 5 trials of head, 0 of base".
 func faultHeadline(r gate.Result, head, base string) string {
 	outcome, _ := r.Why()
-	return strings.TrimSuffix(outcomeText(outcome, ""), ": ") + ": " + r.Evidence().Summary(head, base)
+	return strings.TrimSuffix(outcomeText(outcome, ""), ": ") + ": " + faultSummary(r.Evidence(), head, base)
 }
 
 // afterText says how much the gate has measured, for example " after 20 pairs". If the cases differ, that is the most.

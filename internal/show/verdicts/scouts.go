@@ -55,7 +55,8 @@ func longRemark(s *verdict.Scout, matters bool) display.Remark {
 	var amounts []string
 	for i := range s.Metrics {
 		m := &s.Metrics[i]
-		amounts = append(amounts, m.WouldSuspect()+" more "+m.Metric.Label())
+		suspected := (m.FailMargin + m.PassMargin) / 2 * m.Denominator
+		amounts = append(amounts, phrase.Quantity(m.Metric.Unit(), suspected)+" more "+m.Metric.Label())
 	}
 	text := fmt.Sprintf("%s of %s would have suspected %s", phrase.Count(s.Pairs, "pair"), phrase.About(s.Lasts), enum.OneOf(amounts))
 	return display.Remark{Label: s.Name, Text: text, Detail: !matters}

@@ -14,6 +14,7 @@ import (
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/estimate"
 	"felix/internal/judge/gate"
+	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/verdicts"
@@ -56,8 +57,8 @@ func TestGoldenTables(t *testing.T) {
 			metric("payload=4096 batch=64", runrecord.CPUSecondsPerGB, 7.2, 1.01, verdict.Pass), one, odd,
 		},
 		Shown: []verdict.MetricResult{metric("payload=256 batch=1", runrecord.MaxLatency, 4e9, 1e-5, verdict.CannotJudge)},
-		Modes: []verdict.SlowModeResult{{Case: "payload=4096 batch=64", SlowTrials: verdict.SlowTrials{N: 20, Head: 6}, P: 0.01, Judged: true, Regression: true},
-			{Case: "payload=256 batch=1", SlowTrials: verdict.SlowTrials{N: 1}, P: nan}},
+		Modes: []verdict.SlowModeResult{{Case: "payload=4096 batch=64", SlowTrials: pairing.SlowTrials{N: 20, Head: 6}, P: 0.01, Judged: true, Regression: true},
+			{Case: "payload=256 batch=1", SlowTrials: pairing.SlowTrials{N: 1}, P: nan}},
 		Dropped: []verdict.CaseDrops{{Case: "payload=256 batch=1", Pairs: 20, Dropped: 3, Head: verdict.ArmDrops{Invalid: 3, Reasons: map[string]int{"shortfall": 3}}},
 			{Case: "payload=4096 batch=64", Pairs: 20}},
 	}

@@ -8,6 +8,7 @@ import (
 
 	"felix/internal/judge/pairing"
 	"felix/internal/show/display"
+	"felix/internal/show/verdicts"
 	"felix/matrix/internal/cmd"
 	"felix/matrix/internal/engine"
 )
@@ -47,8 +48,7 @@ func (b *bisection) printAnswer(suspects []string) error {
 			fmt.Fprintf(&text, "  - %s\n", b.repo().CommitTitle(id))
 		}
 	}
-	regression := strings.TrimPrefix(b.Regression.String(), b.Regression.Case+": ")
-	fmt.Fprintf(&text, "\n%-10s %s\n%-10s %s\n", "case", b.Regression.Case, "effect", regression)
+	fmt.Fprintf(&text, "\n%-10s %s\n%-10s %s\n", "case", b.Regression.Case, "effect", verdicts.Effect(b.Regression))
 	for _, s := range b.Steps {
 		fmt.Fprintln(&text, s.line(b.repo()))
 	}

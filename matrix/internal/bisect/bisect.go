@@ -216,11 +216,12 @@ func (b *bisection) findRegression() (found bool, err error) {
 
 	if !regression.CanBeRuledOut(verdict.StepPairs, verdict.StepLevel(b.suspectCount)) {
 		fmt.Fprintln(b.Stdout, display.Fit(fmt.Sprintf(
-			"CANNOT BE SEARCHED: %s. That is too rare to see in the %d pairs of a step", &regression, verdict.StepPairs)))
+			"CANNOT BE SEARCHED: %s: %s. That is too rare to see in the %d pairs of a step",
+			regression.Case, verdicts.Effect(&regression), verdict.StepPairs)))
 		return false, nil
 	}
 	b.Regression = &regression
-	b.Logf("found: %s", regression.String())
+	b.Logf("found: %s: %s", regression.Case, verdicts.Effect(&regression))
 	return true, b.saveState()
 }
 

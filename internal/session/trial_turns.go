@@ -40,8 +40,8 @@ func CanTakeTurns(done []Done, caseIndex int, arms ...*Arm) bool {
 	if slices.ContainsFunc(arms, func(a *Arm) bool { return spillsOver(&arms[0].Grid.Cells[caseIndex], &a.Grid.Cells[caseIndex]) }) {
 		return false
 	}
-	if abreast(&arms[0].Grid.Cells[caseIndex]) {
-		return canRunAbreast(caseIndex, arms)
+	if concurrent(&arms[0].Grid.Cells[caseIndex]) {
+		return canRunConcurrently(caseIndex, arms)
 	}
 	for i, a := range arms {
 		if !TakeTurns(&arms[0].Grid.Cells[caseIndex], &a.Grid.Cells[caseIndex]) {
@@ -76,7 +76,7 @@ func TakeTurns(a, b *workload.PlannedCase) bool {
 	if inSlices(a) && inSlices(b) {
 		return runsize.Slices(a.Sizes.Duration) == runsize.Slices(b.Sizes.Duration)
 	}
-	return a.Case.CanTakeTurns() && b.Case.CanTakeTurns() || abreast(a) && abreast(b)
+	return a.Case.CanTakeTurns() && b.Case.CanTakeTurns() || concurrent(a) && concurrent(b)
 }
 
 // spillsOver reports whether two cases differ in a factor that also acts between a trial's turns. It would act on both trials alike.
@@ -106,8 +106,8 @@ func (s *Session) placesOf(trials []Trial) ([]place, error) {
 		_, suspect := weighSlices(s.Done, trials[0].Case)
 		return places, connect(places, slicesFlag, baton.Conductor{Thorough: suspect, Pause: commonRest(s.Done, trials[0].Case)}.Conduct)
 	}
-	if abreast(trials[0].gridCase()) {
-		return places, connect(places, abreastFlag, baton.Convene)
+	if concurrent(trials[0].gridCase()) {
+		return places, connect(places, concurrentFlag, baton.Convene)
 	}
 	return places, connect(places, lingerFlag, baton.Convene)
 }

@@ -9,6 +9,7 @@ import (
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/verdicts"
 	"felix/internal/testkit/pairtest"
 	"felix/internal/testkit/racetest"
 )
@@ -37,7 +38,7 @@ func TestRegressionIsRecognised(t *testing.T) {
 			ends.Fill(&tt.bad, rng, 9)
 			v := verdict.Gate(verdict.Spec{}, ends.Cases)
 			r, found := verdict.RegressionOf(&v)
-			if !found || r.Metric != tt.metric || (r.SlowFrom > 0) != tt.slow || r.String() == "" {
+			if !found || r.Metric != tt.metric || (r.SlowFrom > 0) != tt.slow || verdicts.Effect(&r) == "" {
 				t.Fatalf("regression %+v, %v, of %v %q", r, found, v.Outcome, v.Reasons)
 			}
 			level := verdict.StepLevel(16)

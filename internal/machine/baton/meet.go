@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Convene is Conduct for trials that run abreast. Seat.Next then returns when all trials have called it or have left.
+// Convene is Conduct for trials that run concurrently. Seat.Next then returns when all trials have called it or have left.
 func Convene(lines ...io.ReadWriter) {
 	var trials []*trial
 	for _, line := range lines {

@@ -169,7 +169,7 @@ func flagRows(t *testing.T) []flagRow {
 		{"diagnose", "true", nil, func(g *given) { g.Diagnose = true }},
 		{"trace-writes", "true", nil, func(g *given) { g.Sizes.TraceWrites = true }},
 		{"turn", "1/2", nil, func(g *given) { g.Sizes.Turn = runplan.Turn{Number: 1, Of: 2} }},
-		{"abreast", "true", nil, func(g *given) { g.Sizes.Turn.Abreast = true }},
+		{"abreast", "true", nil, func(g *given) { g.Sizes.Turn.Concurrent = true }},
 		{"linger", "true", nil, func(g *given) { g.Sizes.Turn.Lingers = true }},
 		{"slices", "true", nil, func(g *given) { g.Sizes.Turn.Sliced = true }},
 		{"canary-delay", "30µs", nil, func(g *given) { g.Sizes.Canary.Delay = 30 * time.Microsecond }},

@@ -84,7 +84,7 @@ type trial struct {
 	crowd    *crowd
 	inquiry  inquiry
 	slicer   *drive.Slicer
-	others   abreast
+	others   concurrent
 	profiler profiler
 	live     liveReport
 
@@ -100,7 +100,7 @@ func newTrial(p *runplan.Plan) *trial {
 	s := newSides(p, log)
 	return &trial{
 		given: p, log: log, sides: s, system: &system{sides: s}, watch: &serverWatch{plan: p, sides: s},
-		others: abreast{turn: p.Sizes.Turn, log: log}, profiler: profiler{plan: p, log: log}, restoreMemory: func() {},
+		others: concurrent{turn: p.Sizes.Turn, log: log}, profiler: profiler{plan: p, log: log}, restoreMemory: func() {},
 	}
 }
 
@@ -137,7 +137,7 @@ func (t *trial) observe(ctx context.Context) (o observe.Observed, err error) {
 // runPhases runs the warm-up, the measurement and the drain. A failure invalidates the trial and ends it early.
 func (t *trial) runPhases(ctx context.Context) {
 	log, phases := t.log, &t.log.Phases
-	t.others.meetAbreast(ctx)
+	t.others.meetConcurrent(ctx)
 	t.live.startIfLong()
 
 	log.enter(&phases.WarmupNs)

@@ -109,7 +109,7 @@ func (p *planner) chooseGrids() {
 	} else if len(o.grids) > 0 {
 		g.UseGrids(o.grids)
 	} else if (p.Canary > 0 || several) && g.DefaultGrids {
-		g.CostGrids = nil // a canary costs the server nothing, and only two servers can run abreast
+		g.CostGrids = nil // a canary costs the server nothing, and only two servers can run concurrently
 	}
 	if g.Spec.Scouting && !p.followsSuspicions() {
 		g.Scouts = ""

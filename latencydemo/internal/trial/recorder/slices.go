@@ -48,7 +48,7 @@ func (j *job) ownRates(m *measure.Merged) (published, delivered throughput) {
 
 // argsAlone returns the arguments with which the trial can run again. Slices need the process that hands out the turns.
 func argsAlone(p *runplan.Plan) []string {
-	if !p.Sizes.Turn.Sliced && !p.Sizes.Turn.Abreast && !p.Sizes.Turn.Lingers {
+	if !p.Sizes.Turn.Sliced && !p.Sizes.Turn.Concurrent && !p.Sizes.Turn.Lingers {
 		return p.Args
 	}
 	args := slices.DeleteFunc(slices.Clone(p.Args), func(arg string) bool { return arg == "--slices" || arg == "--abreast" || arg == "--linger" })

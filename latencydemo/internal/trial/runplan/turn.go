@@ -21,19 +21,19 @@ import (
 //
 // Throughput trials are Sliced. They leave messages in flight, so a baton tells them when the machine is free.
 //
-// Trials at a fixed rate run Abreast. They publish all the time, and only wait for each other between their phases.
+// Trials at a fixed rate run concurrently. They publish all the time, and only wait for each other between their phases.
 //
 // The zero value is a trial that runs alone. *Turn is the value of the flag --turn.
 type Turn struct {
-	Number  int  `json:"number"`            // position of this trial, from 1
-	Of      int  `json:"of"`                // number of trials that take turns
-	Sliced  bool `json:"sliced,omitempty"`  // the flag --slices
-	Abreast bool `json:"abreast,omitempty"` // the flag --abreast
-	Lingers bool `json:"lingers,omitempty"` // the flag --linger
+	Number     int  `json:"number"`            // position of this trial, from 1
+	Of         int  `json:"of"`                // number of trials that take turns
+	Sliced     bool `json:"sliced,omitempty"`  // the flag --slices
+	Concurrent bool `json:"abreast,omitempty"` // the flag --abreast
+	Lingers    bool `json:"lingers,omitempty"` // the flag --linger
 }
 
 // ByClock reports whether the trial shares the machine, and the clock tells its turns.
-func (t Turn) ByClock() bool { return t.Of > 1 && !t.Sliced && !t.Abreast }
+func (t Turn) ByClock() bool { return t.Of > 1 && !t.Sliced && !t.Concurrent }
 
 const (
 	// TurnTime is the length of one trial's turn, including turnPause.
@@ -67,10 +67,10 @@ func (t Turn) check(c *workload.Case, total int64) error {
 	if t.Sliced && (!runsize.CanSlice(c) || total > 0) {
 		return cli.Usagef("leave --slices out", "--slices needs a lossless --load saturate in one process, without --total")
 	}
-	if t.Abreast && !c.CanRunAbreast() {
+	if t.Concurrent && !c.CanRunConcurrently() {
 		return cli.Usagef("leave --abreast out", "--abreast needs a steady --rate with --arrival poisson")
 	}
-	if t.Of > 0 && !t.Sliced && !t.Abreast && !c.CanTakeTurns() {
+	if t.Of > 0 && !t.Sliced && !t.Concurrent && !c.CanTakeTurns() {
 		return cli.Usagef("leave --turn out", "--turn %s needs a closed loop of single messages", &t)
 	}
 	return nil

@@ -11,12 +11,12 @@ import (
 	"felix/latencydemo/internal/trial/runplan"
 )
 
-// abreast lets trials share the CPUs, so that they see the same speed of the machine. They meet between their phases, so that none
+// concurrent lets trials share the CPUs, so that they see the same speed of the machine. They meet between their phases, so that none
 // measures while another starts, warms up or shuts down.
-type abreast struct {
+type concurrent struct {
 	turn   runplan.Turn
 	log    *journal
-	others *baton.Seat // nil unless the trial runs abreast of others, or lingers
+	others *baton.Seat // nil unless the trial runs concurrently with others, or lingers
 }
 
 // stagger separates the starts of their measurements. They have the same seed, and would otherwise publish at the same moments.
@@ -25,9 +25,9 @@ const stagger = 20 * time.Millisecond
 // longestLinger bounds the wait of a trial that takes turns by the clock, so that it does not time out with one that hangs.
 const longestLinger = 10 * time.Second
 
-// join takes the trial's seat, if it runs abreast or lingers.
-func (a *abreast) join() error {
-	if !a.turn.Abreast && !a.turn.Lingers {
+// join takes the trial's seat, if it runs concurrently or lingers.
+func (a *concurrent) join() error {
+	if !a.turn.Concurrent && !a.turn.Lingers {
 		return nil
 	}
 	line, err := baton.Inherited()
@@ -39,7 +39,7 @@ func (a *abreast) join() error {
 }
 
 // meetOthers waits until the other trials have come as far, or have ended.
-func (a *abreast) meetOthers(ctx context.Context) {
+func (a *concurrent) meetOthers(ctx context.Context) {
 	if a.others == nil {
 		return
 	}
@@ -51,25 +51,25 @@ func (a *abreast) meetOthers(ctx context.Context) {
 	}
 }
 
-// meetAbreast is meetOthers for a trial that runs abreast. It reports whether the trial has met any.
-func (a *abreast) meetAbreast(ctx context.Context) bool {
-	if !a.turn.Abreast {
+// meetConcurrent is meetOthers for a trial that runs concurrently. It reports whether the trial has met any.
+func (a *concurrent) meetConcurrent(ctx context.Context) bool {
+	if !a.turn.Concurrent {
 		return false
 	}
 	a.meetOthers(ctx)
 	return a.others != nil
 }
 
-// lineUp is meetAbreast before the measurement.
-func (a *abreast) lineUp(ctx context.Context) {
-	if a.meetAbreast(ctx) {
+// lineUp is meetConcurrent before the measurement.
+func (a *concurrent) lineUp(ctx context.Context) {
+	if a.meetConcurrent(ctx) {
 		role.Sleep(ctx, time.Duration(a.turn.Number-1)*stagger)
 	}
 }
 
 // linger is meetOthers after the measurement. To shut down and to write the record takes enough CPU time to make the p99 of a trial
 // that still measures.
-func (a *abreast) linger(ctx context.Context) {
+func (a *concurrent) linger(ctx context.Context) {
 	if a.turn.Lingers {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, longestLinger)
@@ -78,7 +78,7 @@ func (a *abreast) linger(ctx context.Context) {
 	a.meetOthers(ctx)
 }
 
-func (a *abreast) leave() {
+func (a *concurrent) leave() {
 	if a.others != nil {
 		a.others.Leave()
 		a.others = nil

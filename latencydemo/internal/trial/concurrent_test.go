@@ -21,7 +21,7 @@ func TestLinger(t *testing.T) {
 				ours, theirs := net.Pipe()
 				seats, lines = append(seats, baton.NewSeat(theirs)), append(lines, ours)
 			}
-			first := &abreast{turn: runplan.Turn{Number: 1, Of: 2, Lingers: true}, log: newJournal(), others: seats[0]}
+			first := &concurrent{turn: runplan.Turn{Number: 1, Of: 2, Lingers: true}, log: newJournal(), others: seats[0]}
 			time.AfterFunc(otherNeeds, seats[1].Leave)
 			go func() {
 				began := time.Now()

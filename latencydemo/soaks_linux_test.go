@@ -11,8 +11,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"felix/internal/judge/explain/episodetext"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/explained/episodetext"
 	"felix/internal/small/optional"
 	"felix/internal/testkit/racetest"
 	"felix/internal/testkit/servertest"

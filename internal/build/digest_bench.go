@@ -18,10 +18,10 @@ import (
 var benchPackages = []string{
 	"internal/build", "internal/cli", "internal/machine", "internal/plan", "internal/record", "internal/session", "internal/small",
 	"latencydemo", "presets",
-	"internal/judge/absolute", "internal/judge/bottleneck", "internal/judge/bycase", "internal/judge/causes", "internal/judge/contrast",
+	"internal/judge/absolute", "internal/judge/bycase", "internal/judge/causes", "internal/judge/contrast",
 	"internal/judge/effect", "internal/judge/estimate", "internal/judge/evidence", "internal/judge/suspect", "internal/judge/unvaried",
-	"internal/judge/explain/episodetext", "internal/judge/pairing", "internal/judge/proviso", "internal/judge/speed", "internal/judge/stat",
-	"internal/show/display", "internal/show/markup", "internal/show/runkind",
+	"internal/judge/pairing", "internal/judge/proviso", "internal/judge/speed", "internal/judge/stat",
+	"internal/show/display", "internal/show/explained/episodetext", "internal/show/markup", "internal/show/runkind",
 }
 
 // benchDigestOf returns a SHA-256, in hex, of the benchPackages under root. It covers the paths and

@@ -18,8 +18,8 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"felix/internal/judge/explain/episodetext"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/explained/episodetext"
 	"felix/internal/testkit/racetest"
 )
 

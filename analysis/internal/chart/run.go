@@ -5,11 +5,11 @@ import (
 	"io/fs"
 	"strings"
 
-	"felix/internal/judge/explain"
-	"felix/internal/judge/explain/episodetext"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/show/explained"
+	"felix/internal/show/explained/episodetext"
 	"felix/internal/show/runkind"
 	"felix/internal/small/optional"
 )
@@ -102,7 +102,7 @@ func timelineTitle(r *runrecord.Record, episodes []runrecord.Episode) string {
 		return title + ": " + c.Result + " " + Nanoseconds.text(float64(c.ResultNs))
 	}
 	if len(episodes) > 0 {
-		return inSymbols(explain.Headline(episodes))
+		return inSymbols(explained.Headline(episodes))
 	}
 	_, rate := r.CompletedRates()
 	if rate != nil && r.Case.MeasuresThroughput() && r.Case.Payload > 0 {

@@ -11,9 +11,10 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 
 	"felix/internal/judge/explain"
-	"felix/internal/judge/explain/episodetext"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/show/explained"
+	"felix/internal/show/explained/episodetext"
 	"felix/internal/small/phrase"
 )
 
@@ -66,7 +67,7 @@ func (f *Timeline) Marks() (marks []Mark) {
 	}
 	labelled, others := f.labelledGroups()
 	for _, group := range labelled {
-		marks = append(marks, markOf(group[0], inSymbols(group.Label())))
+		marks = append(marks, markOf(group[0], inSymbols(explained.GroupLabel(group))))
 		others = append(others, group[1:])
 	}
 	const places = store.MaxPoints / 2

@@ -9,6 +9,7 @@ import (
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/explain"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/explained"
 	"felix/internal/small/phrase"
 )
 
@@ -120,7 +121,7 @@ func (c *Comparison) WhereOfHeadline() string {
 func (c *Comparison) Where() (sentences []string) {
 	names := c.caseNames()
 	for _, group := range c.placeGroups() {
-		text := fmt.Sprintf("%s, n=%d", group[0].Brief(), group[0].N)
+		text := fmt.Sprintf("%s, n=%d", explained.Place(&group[0].Change), group[0].N)
 		switch name := names.Of(group[0].in.Cell); {
 		case len(group) > 1:
 			text += fmt.Sprintf(" (%s; also in %s)", name, phrase.Count(len(group)-1, "other case"))

@@ -6,6 +6,7 @@ import (
 	"felix/analysis/internal/load"
 	"felix/analysis/internal/why"
 	"felix/internal/judge/explain"
+	"felix/internal/show/explained"
 	"felix/internal/small/phrase"
 )
 
@@ -38,11 +39,11 @@ func (sr *Report) addChanges(p *Page) error {
 	}
 	sr.addChangedSettings(p, changes)
 	p.Explanation.Title = "What changed, and why"
-	paragraphs := changes.Paragraphs()
+	paragraphs := explained.Paragraphs(changes)
 	if failed := p.Failure != nil; failed {
 		const verbose = true
 		p.Failure.addCause(changes)
-		paragraphs = changes.Evidence(failed, verbose)
+		paragraphs = explained.Evidence(changes, failed, verbose)
 	}
 	for _, paragraph := range paragraphs {
 		part := Part{Label: paragraph.Label}

@@ -8,16 +8,17 @@ import (
 	"felix/internal/judge/gate"
 	"felix/internal/judge/verdict"
 	"felix/internal/show/display"
+	"felix/internal/show/explained"
 	"felix/internal/show/verdicts"
 	"felix/internal/small/phrase"
 )
 
 // Failure begins the page of a failed gate, as its first screen does. The details of such a page are folded.
 type Failure struct {
-	Answer []explain.Paragraph
+	Answer []explained.Paragraph
 
 	SharesTitle string
-	Shares      []explain.Share
+	Shares      []explained.Share
 	Waits       bool // the cause is no CPU time, so the flame graph shows only side effects
 
 	Closing []display.Remark // how to repeat the failure, and how to accept it
@@ -36,7 +37,7 @@ func addFailure(p *Page, result gate.Result) {
 
 // addCause adds the answer of x, and the parts of the change.
 func (f *Failure) addCause(x *explain.Explanation) {
-	if f.Answer = x.Answer(true); f.Answer == nil {
+	if f.Answer = explained.Answer(x, true); f.Answer == nil {
 		return
 	}
 	for i, p := range f.Answer {
@@ -48,7 +49,7 @@ func (f *Failure) addCause(x *explain.Explanation) {
 	if len(c.Parts) == 0 {
 		return
 	}
-	title, shares := c.Shares()
+	title, shares := explained.Shares(c)
 	for i := range shares {
 		shares[i].Time = withSymbols(shares[i].Time)
 	}

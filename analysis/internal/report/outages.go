@@ -3,7 +3,7 @@ package report
 import (
 	"strings"
 
-	"felix/internal/judge/explain/episodetext"
+	"felix/internal/show/explained/episodetext"
 	"felix/internal/small/phrase"
 )
 

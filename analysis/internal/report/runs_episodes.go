@@ -5,8 +5,9 @@ import (
 	"strings"
 
 	"felix/internal/judge/explain"
-	"felix/internal/judge/explain/episodetext"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/explained"
+	"felix/internal/show/explained/episodetext"
 	"felix/internal/small/phrase"
 )
 
@@ -16,7 +17,7 @@ const shownEpisodes, listedEpisodes = 5, 100
 // addEpisodes lists the drift of r and its episodes, which are more than r may have.
 func (run *Run) addEpisodes(r *runrecord.Record, episodes []runrecord.Episode) {
 	if len(episodes) > 0 {
-		run.Summary = append(run.Summary, asSentence(withSymbols(explain.EpisodesSentence(r))))
+		run.Summary = append(run.Summary, asSentence(withSymbols(explained.EpisodesSentence(r))))
 	}
 	for _, d := range r.Drift {
 		run.Summary = append(run.Summary, asSentence("drift: "+withSymbols(episodetext.Drift(d))))

@@ -9,6 +9,7 @@ import (
 	"felix/analysis/internal/view"
 	"felix/internal/judge/explain"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/explained"
 	"felix/internal/small/phrase"
 )
 
@@ -67,7 +68,7 @@ func (sr *Report) unfinishedRun(s *view.Session, say load.Say) (*runrecord.Recor
 }
 
 func unfinishedText(r *runrecord.Record) string {
-	return strings.Join(phrase.Each(explain.UnfinishedSentences(r), asSentence), " ")
+	return strings.Join(phrase.Each(explained.UnfinishedSentences(r), asSentence), " ")
 }
 
 func figuresSoFar(r *runrecord.Record) (figures []Figure) {
@@ -81,7 +82,7 @@ func figuresSoFar(r *runrecord.Record) (figures []Figure) {
 				figures = append(figures, Figure{What: what, Value: withSymbols(phrase.Duration(*ns)), Interval: fmt.Sprintf("n=%d messages", d.N)})
 			}
 		}
-		add("median "+explain.LatencyName(r)+" so far", d.P50Ns)
+		add("median "+explained.LatencyName(r)+" so far", d.P50Ns)
 		add("p99 latency", d.P99Ns)
 		add("slowest message", d.MaxNs)
 	}

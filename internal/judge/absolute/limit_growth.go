@@ -10,7 +10,6 @@ import (
 	"unicode"
 
 	"felix/internal/judge/evidence"
-	"felix/internal/judge/explain/episodetext"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
@@ -65,9 +64,9 @@ func (l *Limit) holdGrowth(trials []*runrecord.Record) (answer evidence.Outcome,
 		case t == nil:
 			return evidence.CannotJudge, fmt.Sprintf("it takes a load of at least %v; give --duration 5m", runrecord.MinGrowthTime)
 		case t.Slope == nil:
-			return evidence.CannotJudge, episodetext.Doubt(r, l.Metric)
+			return evidence.CannotJudge, Doubt(r, l.Metric)
 		case t.Doubt != "":
-			doubt, unseen = episodetext.Doubt(r, l.Metric), unseen || t.Doubt == runrecord.DoubtUnseen
+			doubt, unseen = Doubt(r, l.Metric), unseen || t.Doubt == runrecord.DoubtUnseen
 		}
 	}
 	slope := l.MedianSlope(trials)

@@ -6,8 +6,8 @@ import (
 	"math"
 	"slices"
 
-	"felix/internal/judge/bottleneck"
 	"felix/internal/judge/bycase/hist"
+	"felix/internal/judge/causes"
 	"felix/internal/judge/proviso"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
@@ -105,14 +105,14 @@ func (c *MeasuredCase) MainOf(t *Trial) float64 {
 }
 
 // Bottleneck returns that of the trials that give the figures or, if there are none, of all. It may be nil.
-func (c *MeasuredCase) Bottleneck() *bottleneck.Common {
+func (c *MeasuredCase) Bottleneck() *causes.Common {
 	var each []*runrecord.Bottleneck
 	for i := range c.Trials {
 		if t := &c.Trials[i]; t.Used() || c.N == 0 {
 			each = append(each, t.Bottleneck)
 		}
 	}
-	return bottleneck.Among(each)
+	return causes.Among(each)
 }
 
 // TypicalTrial returns the trial whose main metric is nearest to the median, or nil if no trial has the metric.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"felix/internal/judge/explain/episodetext"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
@@ -93,7 +92,7 @@ func (t *Signals) causesOf(all stalls, overall []*runrecord.Bottleneck) (found [
 			worst := t.worst(byCode[code])
 			found = append(found, &runrecord.Bottleneck{
 				Code: code, Try: t.adviceFor(code, worst.Evidence.Sign),
-				Evidence: fmt.Sprintf("%s; in the longest, %s", stallsText(len(byCode[code]), lost[code]), episodetext.Sign(&worst.Evidence)),
+				Evidence: fmt.Sprintf("%s; in the longest, %s", stallsText(len(byCode[code]), lost[code]), SignText(&worst.Evidence)),
 			})
 		}
 	}

@@ -8,9 +8,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/judge/causes"
-	"felix/internal/judge/explain/episodetext"
 	"felix/internal/machine/pause"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/explained/episodetext"
 )
 
 // moveClients makes r the record of a run whose clients were on a second machine, which is like the first but has no other programs.

@@ -8,12 +8,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/judge/causes"
-	"felix/internal/judge/explain/episodetext"
 	"felix/internal/machine/serverstats"
 	"felix/internal/machine/waitfor"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/show/explained/episodetext"
 )
 
 const (

@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 
-	"felix/internal/judge/bottleneck"
 	"felix/internal/judge/causes"
 	"felix/internal/judge/contrast"
 	"felix/internal/record/runrecord"
@@ -19,7 +18,7 @@ import (
 // It fills c.Where with the places that can account for the effect, such as a stage of the message
 // path or a queue. numCases is the number of cases that are explained together.
 func (c *Case) findCauses(t *Trials, numCases int) {
-	effect := c.mainEffect()
+	effect := c.MainEffect()
 	percentile := runrecord.P50
 	if effect.Metric == runrecord.P99 && effect.Established {
 		percentile = runrecord.P99
@@ -49,8 +48,8 @@ func (c *Case) explainEffect(effect *Effect, stages, counters []Change) {
 	setFindings(counters, alphaDetail)
 	c.Where = c.likelyPlaces(effect, c.candidates(stages, counters))
 	if c.Throughput {
-		trials := optional.OrZero(c.trials)
-		c.BaseBottleneck, c.HeadBottleneck = bottleneck.LimitOf(trials.Base), bottleneck.LimitOf(trials.Head)
+		trials := optional.OrZero(c.Trials)
+		c.BaseBottleneck, c.HeadBottleneck = causes.LimitOf(trials.Base), causes.LimitOf(trials.Head)
 	}
 }
 
@@ -69,8 +68,8 @@ func (c *Case) searchBelowNoise(effect *Effect, stages, counters []Change, numCa
 	c.listRest(slices.Concat(stages, counters))
 }
 
-// mainEffect returns the effect to explain, or a zero Effect if the case has none.
-func (c *Case) mainEffect() *Effect {
+// MainEffect returns the effect to explain, or a zero Effect if the case has none.
+func (c *Case) MainEffect() *Effect {
 	if len(c.Effects) == 0 {
 		return &Effect{}
 	}
@@ -87,7 +86,7 @@ func (c *Case) mainEffect() *Effect {
 // higher signal-to-noise ratio, or between sessions the earlier one, as their comparison does.
 func (e *Effect) clearerThan(other *Effect) bool {
 	if e.Established == other.Established {
-		return !e.apart && e.signalToNoise > other.signalToNoise
+		return !e.Apart && e.signalToNoise > other.signalToNoise
 	}
 	return e.Established
 }

@@ -36,10 +36,10 @@ type Change struct {
 
 	Percentile runrecord.Metric `json:"-"` // of a stage
 
-	Needed int `json:"-"` // the N that an interval needs, if there is none; 0 if that is unknown
+	Apart  bool `json:"-"` // the sides are sessions
+	Needed int  `json:"-"` // the N that an interval needs, if there is none; 0 if that is unknown
 
 	quantity quantity
-	apart    bool    // the sides are sessions
 	orders   float64 // see the function
 	raised   bool    // the ratio is that of values that were raised above 0
 	// signalToNoise is the difference divided by its uncertainty. It ranks the changes: a quantity
@@ -70,7 +70,7 @@ func (c Change) MarshalJSON() ([]byte, error) { return json.Marshal(c.asJSON()) 
 
 // compare estimates the change of q. It is not significant until the caller passes the changes of all quantities to setFindings.
 func compare(q quantity, s *sample) Change {
-	c := Change{Name: q.name, At: q.at, Unit: q.unit, N: s.n(), Comparison: s.comparison(q), quantity: q, apart: s.ofSessions}
+	c := Change{Name: q.name, At: q.at, Unit: q.unit, N: s.n(), Comparison: s.comparison(q), quantity: q, Apart: s.ofSessions}
 	c.Significant, c.raised, c.orders = false, c.AsMeasured, orders(s.paired, len(s.base), len(s.head))
 
 	const minHalfWidth = 1e-4 // a count that is equal in every trial has an interval of width 0
@@ -82,7 +82,7 @@ func compare(q quantity, s *sample) Change {
 	}
 
 	delta, iv := s.shift()
-	if c.apart && c.Enough { // their ratio is that of the medians too
+	if c.Apart && c.Enough { // their ratio is that of the medians too
 		delta = c.Head - c.Base
 	}
 	c.Delta, c.DeltaLow, c.DeltaHigh = Number(delta), Number(min(iv.Low, delta)), Number(max(iv.High, delta))
@@ -94,14 +94,14 @@ func compare(q quantity, s *sample) Change {
 func setFindings(all []Change, risk float64) {
 	ps := make([]float64, len(all))
 	for i := range all {
-		if ps[i] = all[i].AtRisk(risk).P(); !all[i].apart {
+		if ps[i] = all[i].AtRisk(risk).P(); !all[i].Apart {
 			ps[i] = max(ps[i], 2/all[i].orders)
 		}
 	}
 	for i, share := range stat.HolmLevels(ps, risk) {
 		switch c := &all[i]; {
 		case c.IsWithin(c.Margin):
-		case c.orders < 2/share && !c.apart:
+		case c.orders < 2/share && !c.Apart:
 			c.needs(c.fewestValues(share))
 		default:
 			c.Comparison = c.AtRisk(share)
@@ -127,7 +127,7 @@ func orders(paired bool, base, head int) float64 {
 
 // fewestValues returns the N that an interval needs at the given risk.
 func (c *Change) fewestValues(risk float64) (n int) {
-	if c.apart {
+	if c.Apart {
 		return stat.FewestTrials
 	}
 	for orders(c.Design == estimate.Pairs, n, n) < 2/risk {

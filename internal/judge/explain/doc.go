@@ -13,5 +13,5 @@
 //  3. What else changed?
 //
 // Each step corrects for multiple comparisons. OfRuns tells what happened in a single run instead. Only it,
-// AllEpisodes and ReadProfiles read files. Paragraphs states the findings in sentences, which package explained lays out.
+// AllEpisodes and ReadProfiles read files. Package explained has the words.
 package explain

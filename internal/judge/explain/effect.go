@@ -81,7 +81,7 @@ func setEffectFindings(cases []Case) {
 		for k := range cases[i].Effects {
 			e := &cases[i].Effects[k]
 			e.Change, changes = changes[0], changes[1:]
-			e.acceptEarlierTests(cases[i].trials)
+			e.acceptEarlierTests(cases[i].Trials)
 		}
 	}
 }
@@ -140,4 +140,14 @@ func (c *Case) ProvedServerCPU() *Effect {
 		return &c.Effects[i]
 	}
 	return nil
+}
+
+// limitedMetrics returns the metrics of the broken limits, if they can be compared by their ratio. A growth may be 0 or negative.
+func (t *Trials) limitedMetrics() (metrics []runrecord.Metric) {
+	for _, l := range t.BrokenLimits {
+		if l.Metric.Info().Kind != runrecord.GrowthMetric {
+			metrics = append(metrics, l.Metric)
+		}
+	}
+	return metrics
 }

@@ -1,17 +1,12 @@
 package explain
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
-	"felix/internal/small/phrase"
 )
-
-const episodesLabel = "episodes"
 
 // EpisodeSides holds the episodes of both sides of a case whose tail has changed.
 type EpisodeSides struct {
@@ -91,37 +86,4 @@ func tallyEpisodes(trials, profiled []*runrecord.Record) EpisodeTally {
 		}
 	}
 	return tally
-}
-
-func (c *Case) episodeSentences() []string {
-	if c.Episodes == nil {
-		return nil
-	}
-	return []string{c.Head + ": " + c.Episodes.Head.sentence(), c.Base + ": " + c.Episodes.Base.sentence()}
-}
-
-func (t *EpisodeTally) sentence() string {
-	if t.Episodes == 0 {
-		return fmt.Sprintf("none in n=%d trials", t.Trials)
-	}
-	var causes []string
-	for _, cause := range phrase.MostFrequentFirst(t.Causes) {
-		causes = append(causes, fmt.Sprintf("%d %s", t.Causes[cause], cause))
-	}
-	ofWorst := ""
-	if t.Described < t.Episodes {
-		ofWorst = fmt.Sprintf("of the %d worst: ", t.Described)
-	}
-	parts := []string{
-		fmt.Sprintf("%s a trial, in %d of n=%d trials", phrase.Digits(t.PerTrial), t.TrialsWith, t.Trials),
-		fmt.Sprintf("%smedian %s, longest %s", ofWorst, phrase.Stretch(t.MedianNs), phrase.Stretch(t.LongestNs)),
-		strings.Join(causes, ", "),
-	}
-	if t.Recurring > 0 {
-		parts = append(parts, fmt.Sprintf("%d recur, every %s", t.Recurring, phrase.Stretch(t.PeriodNs)))
-	}
-	if functions := phrase.MostFrequentFirst(t.Functions); len(functions) > 0 {
-		parts = append(parts, fmt.Sprintf("in %s (%s with a CPU profile)", functions[0], phrase.Count(t.Functions[functions[0]], "episode")))
-	}
-	return strings.Join(parts, "; ")
 }

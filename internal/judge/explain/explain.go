@@ -6,7 +6,7 @@ import (
 	"io"
 	"slices"
 
-	"felix/internal/judge/bottleneck"
+	"felix/internal/judge/causes"
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/unvaried"
 	"felix/internal/record/runrecord"
@@ -75,10 +75,10 @@ type Case struct {
 	Episodes *EpisodeSides `json:"episodes,omitempty"`
 
 	// Step 2: what is responsible. The bottlenecks are known only for a rate that changed.
-	Where          []Change          `json:"where"`     // places that can account for the effect, most likely first
-	BaseBottleneck *bottleneck.Limit `json:"base_busy"` // nil if nothing is blocked for long
-	HeadBottleneck *bottleneck.Limit `json:"head_busy"` // likewise
-	Code           *Code             `json:"code"`      // functions whose CPU time changed; nil without CPU profiles
+	Where          []Change      `json:"where"`     // places that can account for the effect, most likely first
+	BaseBottleneck *causes.Limit `json:"base_busy"` // nil if nothing is blocked for long
+	HeadBottleneck *causes.Limit `json:"head_busy"` // likewise
+	Code           *Code         `json:"code"`      // functions whose CPU time changed; nil without CPU profiles
 
 	// Parts divides the change of the metric PartsOf by what the time is spent on. It is empty unless a time has changed.
 	Parts   []Part           `json:"parts,omitempty"`
@@ -97,11 +97,10 @@ type Case struct {
 
 	TakeProfiles []string `json:"take_profiles,omitempty"` // commands that would profile this case
 
-	overload *overload // nil unless head fell behind for a known reason
+	Overload *Overload `json:"-"` // nil unless head fell behind for a known reason
 
-	trials *Trials
-	fanout float64 // subscribers per message
-	unit   string  // unit of work for CPU times: "delivery" or "MB"
+	Trials   *Trials `json:"-"` // nil for a single run
+	WorkUnit string  `json:"-"` // unit of work for CPU times: "delivery" or "MB"
 
 	baseProfiles, headProfiles []Profile // those that Code compares
 }
@@ -165,8 +164,7 @@ func newCase(t *Trials, base, head string) Case {
 		Effects:           t.effects(),
 		Invalid:           t.invalid(),
 		OnlyServersDiffer: t.onlyServersDiffer(),
-		trials:            t,
-		fanout:            max(1, float64(t.Case.Fanout)),
+		Trials:            t,
 	}
 	c.Unequal = t.unequalPromises(c.Base, c.Head)
 	if c.Unvaried = unvaried.Find(unvaried.SideOf(c.Base, t.Base), unvaried.SideOf(c.Head, t.Head)); len(c.Unvaried) > 0 {
@@ -182,7 +180,7 @@ func newCase(t *Trials, base, head string) Case {
 		c.Code.Unprofiled = t.unprofiled()
 	}
 	if len(t.Head) > 0 {
-		_, c.unit = workOf(t.Head[0])
+		_, c.WorkUnit = workOf(t.Head[0])
 	}
 	return c
 }
@@ -210,7 +208,7 @@ func (c *Case) sortScore() float64 {
 		}
 		score = max(score, effectScore)
 	}
-	if len(c.trials.BrokenLimits) > 0 {
+	if len(c.Trials.BrokenLimits) > 0 {
 		score += limitWeight
 	}
 	if c.Invalid != nil {

@@ -437,7 +437,7 @@ func TestTooFewTrials(t *testing.T) {
 				func() *runrecord.Record { return m.latency(map[string]float64{"broker queue": 5000}) })
 			all.Paired = tt.paired
 			x := explain.Explain("base", "head", []explain.Trials{all})
-			got := strings.Join(x.Paragraphs()[1].Lines, "\n")
+			got := strings.Join(explained.Paragraphs(x)[1].Lines, "\n")
 			if few := n < tt.needed; x.Cases[0].Certain() == few || strings.Contains(got, tt.asks) != few ||
 				strings.Contains(got, "significant") || strings.Contains(got, "[") == few {
 				t.Errorf("paired %v, n=%d: %s", tt.paired, n, got)

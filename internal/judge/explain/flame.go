@@ -36,7 +36,7 @@ func (c *Case) Flame() (*Flame, error) {
 	if len(base) == 0 {
 		return nil, nil
 	}
-	f := &Flame{Unit: cmp.Or(c.unit, "delivery"), BaseRuns: countRuns(base), HeadRuns: countRuns(head)}
+	f := &Flame{Unit: cmp.Or(c.WorkUnit, "delivery"), BaseRuns: countRuns(base), HeadRuns: countRuns(head)}
 	if err := f.addSide(base, func(frame *Frame, us float64) { frame.Base += us }); err != nil {
 		return nil, err
 	}

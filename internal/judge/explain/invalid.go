@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"felix/internal/judge/bottleneck"
+	"felix/internal/judge/causes"
 	"felix/internal/judge/stat"
 	"felix/internal/plan/runsize"
 	"felix/internal/record/runrecord"
@@ -25,7 +25,7 @@ type Invalid struct {
 	// Steps lists where on the message path the worse side lost messages, largest loss first.
 	Steps []Step `json:"steps"`
 	// Bottleneck is what limited the invalid trials. It is set only if subscribers fell too far behind.
-	Bottleneck *bottleneck.Limit `json:"busy"`
+	Bottleneck *causes.Limit `json:"busy"`
 }
 
 // Step is the part of the message path between two counters, such as "read by the broker" and
@@ -57,7 +57,7 @@ func (t *Trials) invalid() *Invalid {
 	}
 	subscribersFellBehind := reasonCounts[string(runsize.GradeBufferAbsorbed)] > 0
 	if subscribersFellBehind {
-		report.Bottleneck = bottleneck.LimitOf(invalidTrials)
+		report.Bottleneck = causes.LimitOf(invalidTrials)
 	}
 	return report
 }

@@ -2,9 +2,7 @@ package explain
 
 import (
 	"encoding/json"
-	"fmt"
 	"math"
-	"strings"
 
 	"felix/internal/judge/estimate"
 	"felix/internal/plan/crowded"
@@ -42,7 +40,7 @@ type Need struct {
 	Pairs      int                 `json:"pairs"`            // that are valid on both sides
 	HeadFaults int                 `json:"head_faults"`      // further pairs, in which only head had a fault
 
-	name, label string // of the ingredient and the metric
+	Name, Label string `json:"-"` // of the ingredient and the metric
 }
 
 // MarshalJSON adds the ratio that is left to the fields.
@@ -74,7 +72,7 @@ func (t *Trials) needs() (needs []Need) {
 		return nil
 	}
 	for _, a := range t.Ablations {
-		n := Need{Ingredient: a.Without.ID, name: a.Without.Name, Metric: worst, Left: estimate.Unknown(estimate.Pairs),
+		n := Need{Ingredient: a.Without.ID, Name: a.Without.Name, Metric: worst, Left: estimate.Unknown(estimate.Pairs),
 			Pairs: len(a.base), HeadFaults: a.headFaults}
 		switch {
 		case a.headFaults > 0:
@@ -84,7 +82,7 @@ func (t *Trials) needs() (needs []Need) {
 			n.Needed = new(true)
 		default:
 			if n.Left = ofPairs(worst, a.base, a.head); n.Left.Pairs > 0 {
-				n.label, n.Needed = t.Case.Label(worst), new(n.Left.Centre()/full < 0.5)
+				n.Label, n.Needed = t.Case.Label(worst), new(n.Left.Centre()/full < 0.5)
 			}
 		}
 		needs = append(needs, n)
@@ -101,36 +99,4 @@ func ofPairs(m runrecord.Metric, base, head []*runrecord.Record) estimate.Compar
 		}
 	}
 	return estimate.OfPairs(estimate.Pairs, logs)
-}
-
-// needSentences names the ingredients that the regression needs, and says what is left of it without each.
-func (c *Case) needSentences() []string {
-	if len(c.Needs) == 0 {
-		return nil
-	}
-	var needed, lines []string
-	conclusion := "no single ingredient of the case"
-	for i := range c.Needs {
-		n := &c.Needs[i]
-		if n.Needed == nil {
-			conclusion = "unknown"
-		} else if *n.Needed {
-			needed = append(needed, n.name)
-		}
-		lines = append(lines, "without "+n.name+", "+n.remainder(c.Head))
-	}
-	if len(needed) > 0 {
-		conclusion = strings.Join(needed, " and ")
-	}
-	return append([]string{conclusion}, lines...)
-}
-
-func (n *Need) remainder(head string) string {
-	switch {
-	case n.Needed == nil:
-		return fmt.Sprintf("too few pairs were valid (n=%d)", n.Pairs)
-	case n.HeadFaults > 0 || n.Metric == "":
-		return fmt.Sprintf("%s has a fault in %d of %d pairs", head, n.HeadFaults, n.HeadFaults+n.Pairs)
-	}
-	return fmt.Sprintf("%s is %s (n=%d pairs)", n.label, n.Left.Words(), n.Pairs)
 }

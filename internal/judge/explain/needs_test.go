@@ -1,12 +1,14 @@
-package explain
+package explain_test
 
 import (
 	"slices"
 	"testing"
 
+	"felix/internal/judge/explain"
 	"felix/internal/plan/crowded"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/explained"
 )
 
 func withServerRSS(bytes int64) *runrecord.Record {
@@ -34,17 +36,18 @@ func TestNeeds(t *testing.T) {
 		{"a disturbed trial shows nothing", false, disturbed, asBad, "unknown"},
 		{"the fault goes away", true, crashed, base, "many subjects"},
 	} {
-		trials := Trials{Base: []*runrecord.Record{base}, Head: []*runrecord.Record{worse}, OnlyHeadInvalid: tt.faults}
+		trials := explain.Trials{Base: []*runrecord.Record{base}, Head: []*runrecord.Record{worse}, OnlyHeadInvalid: tt.faults}
 		if !tt.faults {
 			trials.KnownWorse = []runrecord.Metric{runrecord.PeakRSSBytes}
 		}
-		trials.Ablations = []Ablation{{Without: idle}, {Without: subjects}}
+		trials.Ablations = []explain.Ablation{{Without: idle}, {Without: subjects}}
 		for range 3 {
 			trials.Ablations[0].AddPair(base, tt.withoutIdle)
 			trials.Ablations[1].AddPair(base, tt.withoutSubjects)
 		}
-		c := Case{Needs: trials.needs()}
-		if got := c.needSentences(); len(got) != 3 || slices.Index(got, tt.want) != 0 {
+		paragraphs := explained.Paragraphs(explain.Explain("base", "head", []explain.Trials{trials}))
+		needs := paragraphs[slices.IndexFunc(paragraphs, func(p explained.Paragraph) bool { return p.Label == "needs" })]
+		if got := needs.Lines; len(got) != 3 || slices.Index(got, tt.want) != 0 {
 			t.Errorf("%s: %q, want first %q", tt.name, got, tt.want)
 		}
 	}

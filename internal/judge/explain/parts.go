@@ -46,11 +46,11 @@ type Part struct {
 	Line     string `json:"line,omitempty"`
 	Call     string `json:"call,omitempty"` // in which it waits, such as "fdatasync"
 
-	functionNs float64 // the CPU time that is new in Function itself, and has no sign; 0 for a wait
+	FunctionNs float64 `json:"-"` // the CPU time that is new in Function itself, and has no sign; 0 for a wait
 
-	output bool   // the wait is for a pipe or a file to take a write
-	lock   bool   // the wait is for a lock
-	file   string // a profile that has Function
+	Output bool   `json:"-"` // the wait is for a pipe or a file to take a write
+	Lock   bool   `json:"-"` // the wait is for a lock
+	File   string `json:"-"` // a profile that has Function
 }
 
 // divider estimates the parts of one effect. Its estimates are positive if they go in the direction of the effect.
@@ -65,21 +65,21 @@ type divider struct {
 	delayed float64
 }
 
-// divideChange sets c.Parts, or else c.overload. The effects must be tested, and the profiles compared.
+// divideChange sets c.Parts, or else c.Overload. The effects must be tested, and the profiles compared.
 //
 // Times that are measured apart can overlap: while one thread syncs a file under a lock, others wait for the lock, and the sync
 // takes CPU time too. So the estimates claim the change in order from cause to consequence, until none of it is left.
 func (c *Case) divideChange() {
-	effect := c.leadingEffect()
+	effect := c.LeadingEffect()
 	if effect == nil {
-		c.overload = c.findOverload()
+		c.Overload = c.findOverload()
 		return
 	}
 	changeNs := c.changeNs(effect)
 	if !optional.Finite(changeNs) || changeNs == 0 {
 		return
 	}
-	d := &divider{Case: c, effect: effect, sign: 1, slower: c.trials.Head, faster: c.trials.Base, totalNs: math.Abs(changeNs)}
+	d := &divider{Case: c, effect: effect, sign: 1, slower: c.Trials.Head, faster: c.Trials.Base, totalNs: math.Abs(changeNs)}
 	if changeNs < 0 {
 		d.sign, d.slower, d.faster = -1, d.faster, d.slower
 	}
@@ -90,9 +90,9 @@ func (c *Case) divideChange() {
 	}
 }
 
-// leadingEffect returns the significant effect whose cause is stated, or nil. A regression comes before an improvement. The
+// LeadingEffect returns the significant effect whose cause is stated, or nil. A regression comes before an improvement. The
 // median and the rate come before the tail, and all three before a cost, which also rises if the server waits.
-func (c *Case) leadingEffect() *Effect {
+func (c *Case) LeadingEffect() *Effect {
 	const (
 		failedAlone = iota
 		typical
@@ -106,7 +106,7 @@ func (c *Case) leadingEffect() *Effect {
 	}
 	rank := func(e *Effect) (rank int) {
 		switch info := e.Metric.Info(); {
-		case slices.Contains(c.trials.KnownWorse, e.Metric) && !slices.ContainsFunc(c.trials.KnownWorse, ofMessages):
+		case slices.Contains(c.Trials.KnownWorse, e.Metric) && !slices.ContainsFunc(c.Trials.KnownWorse, ofMessages):
 			rank = failedAlone
 		case math.IsNaN(c.changeNs(e)) || e.Metric.OfChurn():
 			rank = other
@@ -138,12 +138,12 @@ func (c *Case) changeNs(e *Effect) float64 {
 	base, head := e.Base, e.Base+float64(e.Delta)
 	switch e.Metric {
 	case runrecord.DeliveredBytesPerSec, runrecord.DeliveredMsgsPerSec, runrecord.PublishedBytesPerSec, runrecord.PublishedMsgsPerSec:
-		perMessage := medianOf(c.trials.Base, func(r *runrecord.Record) float64 { return e.Metric.Value(r) / messageRate(r) })
+		perMessage := medianOf(c.Trials.Base, func(r *runrecord.Record) float64 { return e.Metric.Value(r) / messageRate(r) })
 		return 1e9 * perMessage * (1/head - 1/base)
 	case runrecord.CPUSecondsPerGB: // which is ns per byte
-		return (head - base) * medianOf(c.trials.Base, perPublished((*runrecord.Record).DeliveredBytes))
+		return (head - base) * medianOf(c.Trials.Base, perPublished((*runrecord.Record).DeliveredBytes))
 	case runrecord.ClientCPUPerDelivery:
-		return (head - base) * medianOf(c.trials.Base, perPublished(func(r *runrecord.Record) float64 { return float64(r.Completed()) }))
+		return (head - base) * medianOf(c.Trials.Base, perPublished(func(r *runrecord.Record) float64 { return float64(r.Completed()) }))
 	case runrecord.ServerCPUPerMessage, runrecord.P50, runrecord.P90, runrecord.P99, runrecord.P999, runrecord.MaxLatency:
 		return head - base
 	}
@@ -160,13 +160,13 @@ func (d *divider) delayedMessages() float64 {
 		return 1
 	}
 	if d.effect.Metric.OfChurn() { // which turns a time per message into one per new client
-		return medianOf(d.slower, messageRate) / float64(d.trials.Case.Churn)
+		return medianOf(d.slower, messageRate) / float64(d.Trials.Case.Churn)
 	}
 	typicalNs := d.totalNs
 	if d.effect.Metric.Info().Percentile > medianPercentile {
 		typicalNs = d.rise(runrecord.P50.Value)
 	}
-	return max(1, float64(d.trials.Case.Batch), positive(typicalNs/1e9*medianOf(d.slower, messageRate)))
+	return max(1, float64(d.Trials.Case.Batch), positive(typicalNs/1e9*medianOf(d.slower, messageRate)))
 }
 
 // allot divides totalNs among the estimates, one tier after the other. A tier that asks for more than is left shares the rest.

@@ -1,7 +1,6 @@
 package explain
 
 import (
-	"fmt"
 	"slices"
 
 	"felix/internal/record/finding"
@@ -14,23 +13,23 @@ func FellBehind(r *runrecord.Record) bool {
 	return !r.Valid && r.MainFinding().Cause() == finding.CauseBehind
 }
 
-// overload says why head cannot keep a rate that base keeps. There is no valid result of head, and so no change to divide.
-type overload struct {
+// Overload says why head cannot keep a rate that base keeps. There is no valid result of head, and so no change to divide.
+type Overload struct {
 	cause        Part    // the largest time per message that is new in head
-	perMessageNs float64 // the inverse of the rate that head has reached
+	PerMessageNs float64 // the inverse of the rate that head has reached
 }
 
 // findOverload returns the cause of head's invalid trials if most of them fell behind, or nil.
-func (c *Case) findOverload() *overload {
-	t := c.trials
+func (c *Case) findOverload() *Overload {
+	t := c.Trials
 	behind := slices.DeleteFunc(slices.Clone(t.HeadInvalid), func(r *runrecord.Record) bool { return !FellBehind(r) })
 	if c.Invalid == nil || c.Invalid.Head <= c.Invalid.Base || 2*len(behind) <= len(t.HeadInvalid) {
 		return nil
 	}
 	sides := *c
-	sides.trials = &Trials{Case: t.Case, Base: slices.Concat(t.Base, t.baseAlone), Head: behind}
+	sides.Trials = &Trials{Case: t.Case, Base: slices.Concat(t.Base, t.baseAlone), Head: behind}
 	d := &divider{
-		Case: &sides, effect: &Effect{Metric: runrecord.DeliveredMsgsPerSec}, sign: 1, slower: behind, faster: sides.trials.Base,
+		Case: &sides, effect: &Effect{Metric: runrecord.DeliveredMsgsPerSec}, sign: 1, slower: behind, faster: sides.Trials.Base,
 		totalNs: positive(1e9 / medianOf(behind, messageRate)), delayed: 1,
 	}
 	if d.totalNs == 0 {
@@ -38,11 +37,7 @@ func (c *Case) findOverload() *overload {
 	}
 	sides.Parts = allot(d.totalNs, d.estimates())
 	if cause := sides.Cause(); cause != nil {
-		return &overload{*cause, d.totalNs}
+		return &Overload{*cause, d.totalNs}
 	}
 	return nil
-}
-
-func (o *overload) shareText() string {
-	return fmt.Sprintf("%s that each message now takes, so it falls behind", partOf(o.cause.Ns, o.perMessageNs))
 }

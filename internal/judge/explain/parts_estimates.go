@@ -13,7 +13,7 @@ import (
 
 // estimates returns the tiers of divideChange.
 func (d *divider) estimates() [][]Part {
-	server, clients := d.onCPU(PartCPU, serverProcess), d.onCPU(PartClients, clientProcesses...)
+	server, clients := d.onCPU(PartCPU, ServerProcess), d.onCPU(PartClients, clientProcesses...)
 	clients.Ns = max(clients.Ns, d.clientStagesNs())
 	if d.OnlyServersDiffer { // the same clients only react to the server
 		clients.Ns = 0
@@ -41,7 +41,7 @@ func (d *divider) estimates() [][]Part {
 
 // rise returns by how much a value is higher on the slower side, or 0 unless the whole confidence interval says so.
 func (d *divider) rise(valueOf func(*runrecord.Record) float64) float64 {
-	s := d.trials.values(valueOf)
+	s := d.Trials.values(valueOf)
 	if s.n() == 0 {
 		return 0
 	}
@@ -80,9 +80,9 @@ func (d *divider) onCPU(kind PartKind, processes ...string) Part {
 	}))
 	for _, f := range optional.OrZero(d.Code).Functions {
 		functionNs := d.sign * float64(f.Delta) * 1e3 * workPerMessage
-		isNewWork := f.Counterpart == "" && f.Purpose != cputime.Scheduling && f.Purpose != cputime.Sleeps
+		isNewWork := f.Counterpart == nil && f.Purpose != cputime.Scheduling && f.Purpose != cputime.Sleeps
 		if slices.Contains(processes, f.Process) && cputime.Named(f.Name) && isNewWork && functionNs > minFunctionShare*ns {
-			part.Function, part.Line, part.file, part.functionNs = f.Name, f.Line, f.file, functionNs*d.delayed
+			part.Function, part.Line, part.File, part.FunctionNs = f.Name, f.Line, f.File, functionNs*d.delayed
 			if ns == 0 { // the time of the whole process varies too much
 				ns = functionNs
 			}

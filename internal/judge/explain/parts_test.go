@@ -16,6 +16,7 @@ import (
 	"felix/internal/machine/waitfor"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/explained"
 )
 
 // server describes one side of a comparison. Times are in us per message. Zero values stand for a sound server.
@@ -148,10 +149,10 @@ func TestCauseSentence(t *testing.T) {
 		{"memory", server{}, server{mb: 30}, runrecord.PeakRSSBytes, "the server holds more memory; only a heap profile can show where"},
 	} {
 		c := &explainServers(tt.base, tt.head, tt.failed).Cases[0]
-		if diff := cmp.Diff(tt.want, c.CauseSentence()); diff != "" {
+		if diff := cmp.Diff(tt.want, explained.CauseSentence(c)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", tt.name, diff)
 		}
-		if c.NextStep() == "" {
+		if explained.NextStep(c) == "" {
 			t.Errorf("%s: no next step", tt.name)
 		}
 	}
@@ -170,7 +171,7 @@ func TestCauseOfFallingBehind(t *testing.T) {
 		pair := pairing.Pair{Base: base.record(), Head: behind}
 		all := explain.PairsOf(&pairing.PairedCase{Case: behind.Case, Pairs: []pairing.Pair{pair, pair, pair}})
 		all.BaseProfiles, all.HeadProfiles, all.OnlyHeadInvalid = base.profiles(), head.profiles(), true
-		if diff := cmp.Diff(want, explain.Explain("base", "head", []explain.Trials{all}).Cases[0].CauseSentence()); diff != "" {
+		if diff := cmp.Diff(want, explained.CauseSentence(&explain.Explain("base", "head", []explain.Trials{all}).Cases[0])); diff != "" {
 			t.Errorf("(-want +got):\n%s", diff)
 		}
 	}
@@ -248,7 +249,7 @@ func TestCauseOfAWatchedFigure(t *testing.T) {
 		all := pairs(4, sideOf(server{}, 4e6, 40e6), sideOf(tt.head, tt.churnNs, tt.clientBytes))
 		all.Case.Churn, all.KnownWorse = 100, []runrecord.Metric{tt.failed}
 		all.BaseProfiles, all.HeadProfiles = server{}.profiles(), tt.head.profiles()
-		if diff := cmp.Diff(tt.want, explain.Explain("base", "head", []explain.Trials{all}).Cases[0].CauseSentence()); diff != "" {
+		if diff := cmp.Diff(tt.want, explained.CauseSentence(&explain.Explain("base", "head", []explain.Trials{all}).Cases[0])); diff != "" {
 			t.Errorf("%s: %s", tt.failed, diff)
 		}
 	}

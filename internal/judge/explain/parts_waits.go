@@ -29,7 +29,7 @@ func (d *divider) waiting(kind waitfor.Kind) Part {
 	if part.Ns < recorded.Ns/2 {
 		part = recorded
 	}
-	if part.Kind, part.lock = PartSleep, kind == waitfor.Lock; kind == waitfor.Disk {
+	if part.Kind, part.Lock = PartSleep, kind == waitfor.Lock; kind == waitfor.Disk {
 		part.Kind = PartDisk
 	}
 	return part
@@ -41,12 +41,12 @@ func (d *divider) blockedOutput() Part {
 	part := d.profiledWaits(waitfor.File)
 	part.Ns -= d.delayed * medianOf(d.slower, perPublished(func(r *runrecord.Record) float64 {
 		disk, _ := causes.Of(r).ServerWait(waitfor.Disk) // if it is unknown, so is the run queue
-		return cpuNs(r, serverProcess) + runQueueNs(r) + float64(disk.Ns)
+		return cpuNs(r, ServerProcess) + runQueueNs(r) + float64(disk.Ns)
 	}))
 	if part.Call != "write" { // a read may wait for work
 		return Part{}
 	}
-	part.output = true
+	part.Output = true
 	return part
 }
 
@@ -100,7 +100,7 @@ func (d *divider) profiledWaits(kind waitfor.Kind) (largest Part) {
 		}
 		ns := d.delayBy(after) - d.delayBy(before)
 		if sum += ns; ns > largest.Ns {
-			largest = Part{Ns: ns, Function: w.Function, Call: w.Call, Line: after.line, file: after.file}
+			largest = Part{Ns: ns, Function: w.Function, Call: w.Call, Line: after.line, File: after.file}
 		}
 	}
 	largest.Ns = positive(sum)

@@ -137,11 +137,11 @@ type Function struct {
 	Low     Number        `json:"low"`   // Low and High bound the 95 % confidence interval of Delta
 	High    Number        `json:"high"`
 	P       Number        `json:"p"` // p-value, corrected for the number of functions tested
-	// Counterpart names the function that the cost moved from or to. It is empty if the cost is new
-	// or has disappeared.
-	Counterpart string `json:"other"`
+	// Counterpart is the function that the cost moved from or to, and Other its name. It is nil if the cost is new or has disappeared.
+	Counterpart *Function `json:"-"`
+	Other       string    `json:"other"`
 
-	file string // path of the last profile of the side on which the function took more time
+	File string `json:"-"` // path of the last profile of the side on which the function took more time
 }
 
 // compareProfiles finds the functions whose CPU time changed significantly. It returns nil if a
@@ -175,7 +175,7 @@ func compareProfiles(base, head []Profile) *Code {
 		Detectable: minDetectableCost(allCosts, relativeSD),
 		Coverage:   Number(min(lowestCoverage(base), lowestCoverage(head))),
 	}
-	if code.Coverage < minCoverage {
+	if code.Coverage < MinCoverage {
 		code.Detectable = Number(math.NaN())
 	}
 	return code
@@ -208,10 +208,10 @@ func linkCounterparts(functions []Function) {
 		larger := &functions[i]
 		for k := i + 1; k < len(functions); k++ {
 			smaller := &functions[k]
-			unlinked := larger.Counterpart == "" && smaller.Counterpart == ""
+			unlinked := larger.Counterpart == nil && smaller.Counterpart == nil
 			if unlinked && cancelOut(larger, smaller) {
-				larger.Counterpart = smaller.label()
-				smaller.Counterpart = larger.label()
+				larger.Counterpart, larger.Other = smaller, cmp.Or(smaller.Name, "runtime")
+				smaller.Counterpart, smaller.Other = larger, cmp.Or(larger.Name, "runtime")
 			}
 		}
 	}

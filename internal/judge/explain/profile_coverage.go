@@ -8,8 +8,8 @@ import (
 // A profile can lack much of the CPU time that the kernel has counted. Without permission, perf does not sample the kernel. And
 // Go's profiler samples only at the kernel's tick, so it misses a load that keeps in step with the tick.
 
-// minCoverage is the share of the CPU time that profiles must hold to rule out a function.
-const minCoverage = 0.7
+// MinCoverage is the share of the CPU time that profiles must hold to rule out a function.
+const MinCoverage = 0.7
 
 // coverage compares profiles with the measured CPU time. Its fields are NaN if that is unknown.
 type coverage struct {
@@ -55,5 +55,5 @@ func (f *Function) withinGap(base, head coverage) bool {
 	if f.Delta < 0 {
 		cheaper, costlier = head, base
 	}
-	return cheaper.share < minCoverage && f.sizeOfChange() <= cheaper.missingUs-costlier.missingUs
+	return cheaper.share < MinCoverage && f.sizeOfChange() <= cheaper.missingUs-costlier.missingUs
 }

@@ -117,7 +117,7 @@ func compareCosts(s spender, base, head *cost, relativeSD float64) Function {
 		slower = base
 	}
 	f.Line = slower.Line()
-	f.file = slower.file
+	f.File = slower.file
 	return f
 }
 

@@ -5,14 +5,10 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
-	"felix/internal/judge/causes"
-	"felix/internal/judge/explain/episodetext"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
-	"felix/internal/small/phrase"
 )
 
 // Run tells what happened in one run.
@@ -34,7 +30,7 @@ type Run struct {
 
 	Unfinished *SoFar `json:"unfinished,omitempty"` // missing if the run has ended
 
-	record *runrecord.Record
+	Record *runrecord.Record `json:"-"`
 }
 
 // OfRuns describes a run that has nothing to be compared with: of the records of s, which must not be empty, the one with
@@ -46,7 +42,7 @@ func OfRuns(s *store.Session, records []*runrecord.Record, logf func(format stri
 	if len(uneven) > 0 {
 		r, uneven = uneven[0], uneven[1:]
 	}
-	run := &Run{RunID: r.RunID, Trial: r.Trial, TimeZero: r.TimeZero, Totals: r.EpisodeTotals, Trials: len(records), record: r}
+	run := &Run{RunID: r.RunID, Trial: r.Trial, TimeZero: r.TimeZero, Totals: r.EpisodeTotals, Trials: len(records), Record: r}
 	if run.Bottleneck, run.Growth = r.Bottleneck, r.Growth; s.Unfinished {
 		run.Unfinished = SoFarOf(r)
 	}
@@ -70,74 +66,20 @@ func OfRuns(s *store.Session, records []*runrecord.Record, logf func(format stri
 	return &Explanation{Schema: Schema, Run: run, Base: r.RunID, Head: r.RunID, Cases: []Case{c}}
 }
 
-// paragraphs begins with the bottleneck, the episodes and the drift. c is the case of the run.
-func (run *Run) paragraphs(c *Case) []Paragraph {
-	const shown = 10
-	paragraphs := []Paragraph{{"bottleneck", run.Bottleneck.Lines()}, run.limitsParagraph(), {episodesLabel, run.headingSentences()}}
-	paragraphs = append(run.unfinishedParagraphs(), paragraphs...)
-	worst := NotableEpisodes(run.Episodes, shown)
-	for i := range worst {
-		e := &worst[i]
-		lines := []string{episodetext.When(e) + " for " + episodetext.Length(e) + ", " + episodetext.Explanation(e)}
-		if text := episodetext.Messages(e); text != "" {
-			lines = append(lines, text)
-		}
-		for _, line := range e.ServerLines {
-			lines = append(lines, "the server printed: "+line)
-		}
-		paragraphs = append(paragraphs, Paragraph{"at", lines})
-	}
-	if more := run.record.EpisodeCount() - len(worst); more > 0 {
-		text := phrase.Count(more, "more episode")
-		if kept := len(run.Episodes) - len(worst); kept > 0 {
-			text += fmt.Sprintf("; --format json has %d of them", kept)
-		}
-		paragraphs = append(paragraphs, Paragraph{"also", []string{text}})
-	}
-	if try := causes.NextStepForEpisodes(run.record); try != "" {
-		paragraphs = append(paragraphs, Paragraph{"try", []string{try}})
-	}
-	drift := phrase.Each(run.Drift, episodetext.Drift)
-	paragraphs = append(paragraphs,
-		Paragraph{"drift", drift},
-		Paragraph{"memory", slices.Collect(strings.Lines(episodetext.Memory(run.record)))},
-		Paragraph{"over time", slices.Collect(strings.Lines(episodetext.Latency(run.record)))},
-		Paragraph{"run", append([]string{c.Name}, run.choiceSentences()...)},
-		Paragraph{switchesLabel, c.switchSentences()})
-	return slices.DeleteFunc(paragraphs, func(p Paragraph) bool { return len(p.Lines) == 0 })
+// SoFar holds the results of an unfinished run.
+type SoFar struct {
+	Ns        int64                   `json:"ns"`
+	Published int64                   `json:"published"`
+	Delivered int64                   `json:"delivered"`
+	Latency   *runrecord.Distribution `json:"latency,omitempty"` // accurate to 1.6 %; missing if the case has none yet
 }
 
-func (run *Run) headingSentences() []string {
-	switch {
-	case run.record.Completed() == 0 && len(run.Episodes) == 0:
-		return []string{"unknown: no message was measured"}
-	case run.TimeZero.IsZero():
-		return []string{"unknown: the record is of a version that did not look for episodes or drift"}
-	case len(run.Episodes) == 0:
-		return []string{"none: no stretch had latencies far above the run's own, or a rate far below"}
+// SoFarOf takes the record of an unfinished run.
+func SoFarOf(r *runrecord.Record) *SoFar {
+	s := &SoFar{Ns: r.Rates.WindowNs, Published: r.Counts.Published, Delivered: r.Counts.Delivered}
+	if d := cmp.Or(r.Latency.EndToEnd, r.Latency.OneWay); d != nil {
+		s.Latency = new(*d)
+		s.Latency.HDR = nil
 	}
-	return []string{EpisodesSentence(run.record)}
-}
-
-// choiceSentences says which of several runs this one is.
-func (run *Run) choiceSentences() []string {
-	if run.Trials == 1 {
-		return nil
-	}
-	name := "run " + store.ShortID(run.RunID)
-	if run.Trial != nil {
-		name = fmt.Sprintf("trial %d, %s", *run.Trial, name)
-	}
-	switch {
-	case len(run.Episodes)+len(run.Drift) == 0:
-		return []string{fmt.Sprintf("%s, is the last of n=%d trials, none of which has recorded episodes or drift", name, run.Trials)}
-	case len(run.OtherUneven) == 0:
-		return []string{fmt.Sprintf("%s, is the only one of n=%d trials with episodes or drift", name, run.Trials)}
-	}
-	const maxListed = 5
-	others := phrase.Each(run.OtherUneven, store.ShortID)
-	return []string{
-		fmt.Sprintf("%s, is the worst of the %d among n=%d trials that have episodes or drift", name, len(others)+1, run.Trials),
-		"analysis explain RUN shows the others: " + strings.Join(phrase.FirstFew(others, maxListed), ", "),
-	}
+	return s
 }

@@ -2,26 +2,23 @@ package explain
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
-	"felix/internal/judge/contrast"
 	"felix/internal/judge/pairing"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
-	"felix/internal/small/phrase"
 )
 
 // Two sides can run the same clients against different servers, as matrix ab does with --repo and with --bench head.
 // The clients then behave differently too: against a slower server they wait, wake up and flush more often. But that
 // follows from the server, so the explanation looks for the cause outside the clients.
 
-// serverProcess is the name of the server in a record.
-const serverProcess = "broker"
+// ServerProcess is the name of the server in a record.
+const ServerProcess = "broker"
 
 // onlyServersDiffer reports whether both sides run the same clients, with the same work and settings, against servers
 // that are programs of their own.
@@ -83,13 +80,13 @@ func clientFacts(r *runrecord.Record) facts {
 func (t *Trials) serverCounters(counters []Change) []Change {
 	counters = slices.DeleteFunc(counters, func(x Change) bool {
 		isClientProcess := slices.Contains([]string{"clients", "publisher", "subscriber", "runner"}, x.At)
-		return isClientProcess || x.isServerCPU()
+		return isClientProcess || x.IsServerCPU()
 	})
 	s := t.values(serverMicrosPerDelivery)
 	if s.n() == 0 {
 		return counters
 	}
-	q := quantity{name: cpuTime, at: serverProcess, unit: "us a delivery", kind: Work, slower: ifHigher}
+	q := quantity{name: cpuTime, at: ServerProcess, unit: "us a delivery", kind: Work, slower: ifHigher}
 	return slices.Insert(counters, 0, compare(q, s))
 }
 
@@ -99,7 +96,8 @@ func serverMicrosPerDelivery(r *runrecord.Record) float64 {
 	return (optional.OrNaN(p.UserNs) + optional.OrNaN(p.SystemNs)) / 1e3 / float64(r.Completed())
 }
 
-func (c *Change) isServerCPU() bool { return c.Name == cpuTime && c.At == serverProcess }
+// IsServerCPU reports whether the quantity is the CPU time of the server.
+func (c *Change) IsServerCPU() bool { return c.Name == cpuTime && c.At == ServerProcess }
 
 // clientPlaces holds how the names of the stages, queues, loops and connections that the clients run begin.
 var clientPlaces = []string{
@@ -115,7 +113,7 @@ func (c *Change) isInClients() bool {
 // account for a latency too, because the server of another project reports no stages.
 func (c *Case) serverCandidates(stages, counters []Change) []Change {
 	return slices.DeleteFunc(slices.Concat(stages, counters), func(x Change) bool {
-		qualifies := c.Throughput || x.Name == stageTime || x.isServerCPU()
+		qualifies := c.Throughput || x.Name == stageTime || x.IsServerCPU()
 		return !qualifies || x.isInClients()
 	})
 }
@@ -123,18 +121,18 @@ func (c *Case) serverCandidates(stages, counters []Change) []Change {
 // putServerFirst sets c.ServerCPU. It makes the server's CPU time the first of c.Where if it changed in the direction
 // of the effect, even if it changed less than the effect did: a server also keeps its clients waiting.
 func (c *Case) putServerFirst(effect *Effect, counters []Change) {
-	if len(counters) == 0 || !counters[0].isServerCPU() {
+	if len(counters) == 0 || !counters[0].IsServerCPU() {
 		return
 	}
 	cpu := counters[0] // it stays untested if nothing in the case was significant
-	if tested := c.find(cpuTime, serverProcess); tested != nil {
+	if tested := c.find(cpuTime, ServerProcess); tested != nil {
 		cpu = *tested
 	}
 	c.ServerCPU = &cpu
 	if !cpu.Significant {
 		return
 	}
-	isCPU := func(x Change) bool { return x.isServerCPU() }
+	isCPU := func(x Change) bool { return x.IsServerCPU() }
 	c.Where, c.Moved = slices.DeleteFunc(c.Where, isCPU), slices.DeleteFunc(c.Moved, isCPU)
 	if effect.Established && cpu.LooksWorse() != effect.LooksWorse() {
 		c.Moved = slices.Insert(c.Moved, 0, cpu)
@@ -143,37 +141,8 @@ func (c *Case) putServerFirst(effect *Effect, counters []Change) {
 	}
 }
 
-// serverSentence says how the server's CPU time changed. For example:
-//
-//	the server's CPU time went from 35.0 to 62.0 us a delivery: 27 us more [25.1, 29.3]
-func (c *Case) serverSentence() string {
-	if e := c.ProvedServerCPU(); e != nil {
-		return fmt.Sprintf("the server's CPU time went from %s a message: %s %s",
-			strings.Replace(e.scaled(), " -> ", " to ", 1), timeText(float64(e.Delta)), phrase.Either(e.LooksWorse(), "more", "less"))
-	}
-	cpu := c.ServerCPU
-	if cpu == nil {
-		return "the server's CPU time is unknown"
-	}
-	text := "the server's CPU time went from " + strings.Replace(cpu.shifted(), " -> ", " to ", 1)
-	switch {
-	case cpu.Significant:
-		size, interval := shiftText(cpu.Delta, cpu.DeltaLow, cpu.DeltaHigh, "more", "less")
-		return fmt.Sprintf("%s: %s %s", text, size, interval)
-	case cpu.Finding() == contrast.Same:
-		return text + ", the same within 5 %: it does as much work as before"
-	case !cpu.HasInterval():
-		return text + ": " + cpu.tooFewText()
-	}
-	return text + ", which is no significant change"
-}
-
-// serverCodeSentence stands in place of the functions until the server is profiled.
-const serverCodeSentence = "both sides run the same clients, so the cause is not in them; " +
-	"to find the function, take CPU profiles of the server"
-
 func serverProfiles(all []Profile) []Profile {
-	return slices.DeleteFunc(slices.Clone(all), func(p Profile) bool { return p.Process != serverProcess })
+	return slices.DeleteFunc(slices.Clone(all), func(p Profile) bool { return p.Process != ServerProcess })
 }
 
 // serverUnprofiled returns the warning of a trial that could not name the functions of its server, or "".

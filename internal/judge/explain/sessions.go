@@ -34,7 +34,7 @@ func (q *quantity) isWakingStage() bool {
 // lengthen a round trip too, which then is no evidence against the network.
 func (c *Case) wakeupsExplainNetwork() bool {
 	changed := slices.ContainsFunc(c.Where, func(x Change) bool { return x.quantity.isWakingStage() })
-	return c.trials.Sessions != nil && len(c.trials.stageNames()) > 0 && !changed
+	return c.Trials.Sessions != nil && len(c.Trials.stageNames()) > 0 && !changed
 }
 
 // ChangedPlaces returns the stages, MTUs, congestion windows and losses of packets that differ between two sessions of a case,
@@ -102,13 +102,13 @@ func (q *quantity) sessionSD() float64 {
 func allowForMachine(stages []Change) {
 	var changes []float64
 	for i := range stages {
-		if e := &stages[i]; e.apart && e.Enough {
+		if e := &stages[i]; e.Apart && e.Enough {
 			changes = append(changes, e.Centre())
 		}
 	}
 	typical := stat.Median(changes)
 	for i := range stages {
-		if e := &stages[i]; e.apart && e.Enough && e.Centre()*typical > 0 {
+		if e := &stages[i]; e.Apart && e.Enough && e.Centre()*typical > 0 {
 			e.Allowance.Slack += math.Abs(typical)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"felix/internal/judge/bottleneck"
+	"felix/internal/judge/causes"
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
@@ -51,7 +51,7 @@ func (s *Server) addCapacity(found *store.Capacity, tail runrecord.Metric) {
 	within := where(s.trials, func(t *runrecord.Record) bool { return pairing.IsValid(t) && t.Case.Rate <= rate })
 	s.counted = where(within, func(t *runrecord.Record) bool { return t.Case.Rate == rate })
 	s.addFigures(tail)
-	s.Bottleneck = bottleneck.Among([]*runrecord.Bottleneck{found.Bottleneck})
+	s.Bottleneck = causes.Among([]*runrecord.Bottleneck{found.Bottleneck})
 	if found.Faults != "" {
 		within = append(within, where(s.trials, (*runrecord.Record).HasFault)...)
 	}

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"felix/internal/judge/bottleneck"
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/causes"
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/proviso"
 	"felix/internal/judge/stat"
@@ -87,8 +87,8 @@ func (a Anomaly) Tally() runrecord.Tally {
 // addFigures sets all figures but the main one, and the provisos.
 func (s *Server) addFigures(tail runrecord.Metric) {
 	s.Counted, s.Provisos = len(s.counted), proviso.Of(s.counted...)
-	if s.Bottleneck = bottleneck.OfAll(s.counted); len(s.counted) == 0 { // as when it has fallen behind
-		s.Bottleneck = bottleneck.OfAll(s.trials)
+	if s.Bottleneck = causes.OfAll(s.counted); len(s.counted) == 0 { // as when it has fallen behind
+		s.Bottleneck = causes.OfAll(s.trials)
 	}
 	s.Tail = figureOf(tail, s.counted)
 	s.CPU = figureOf(runrecord.ServerCPUPerMessage, s.counted)

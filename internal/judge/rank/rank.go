@@ -7,7 +7,7 @@ import (
 	"cmp"
 	"slices"
 
-	"felix/internal/judge/bottleneck"
+	"felix/internal/judge/causes"
 	"felix/internal/judge/estimate"
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/gate"
@@ -70,8 +70,8 @@ type Server struct {
 
 	Threads string `json:"threads,omitempty"` // see unvaried.Side.ThreadsText
 
-	Provisos   proviso.Set        `json:"provisos,omitzero"` // of the trials that give the figures
-	Bottleneck *bottleneck.Common `json:"bottleneck,omitempty"`
+	Provisos   proviso.Set    `json:"provisos,omitzero"` // of the trials that give the figures
+	Bottleneck *causes.Common `json:"bottleneck,omitempty"`
 
 	Anomalies []Anomaly          `json:"anomalies"` // of the kinds that were looked for
 	Promise   *runrecord.Promise `json:"promise"`

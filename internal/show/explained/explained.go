@@ -1,4 +1,4 @@
-// Package explained lays out the paragraphs of an explanation, for a terminal and as Markdown.
+// Package explained puts an explanation into words, and lays them out for a terminal and as Markdown.
 package explained
 
 import (
@@ -14,14 +14,14 @@ import (
 // Report prints an explanation.
 type Report struct {
 	*explain.Explanation
-	shown []explain.Paragraph
+	shown []Paragraph
 }
 
 // Of returns the report on all of x.
-func Of(x *explain.Explanation) Report { return Report{x, x.Paragraphs()} }
+func Of(x *explain.Explanation) Report { return Report{x, Paragraphs(x)} }
 
 // Only returns the report on some paragraphs of x.
-func Only(x *explain.Explanation, paragraphs []explain.Paragraph) Report {
+func Only(x *explain.Explanation, paragraphs []Paragraph) Report {
 	return Report{x, paragraphs}
 }
 
@@ -48,7 +48,7 @@ func (r Report) Lines() (lines []string) {
 }
 
 // terminalLines returns the paragraph's text, wrapped to fit beside the label. A wrapped command can be pasted whole.
-func terminalLines(p explain.Paragraph) []string {
+func terminalLines(p Paragraph) []string {
 	textWidth := display.Width() - labelWidth
 	var lines []string
 	label := p.Label

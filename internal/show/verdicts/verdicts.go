@@ -54,12 +54,12 @@ func Explained(result gate.Result, x *explain.Explanation, verbose bool) Report 
 	}
 	outcome, _ := result.Why()
 	failed := outcome == verdict.Fail
-	for _, p := range x.Answer(failed) {
+	for _, p := range explained.Answer(x, failed) {
 		for i, line := range p.Lines {
 			r.Screen.Answer = append(r.Screen.Answer, display.Remark{Label: phrase.Either(i == 0, p.Label, ""), Text: line, Command: p.HoldsCommands()})
 		}
 	}
-	r.why = new(explained.Only(x, x.Evidence(failed, verbose)))
+	r.why = new(explained.Only(x, explained.Evidence(x, failed, verbose)))
 	r.Screen.Evidence = r.why.Lines()
 	return r.withComment()
 }

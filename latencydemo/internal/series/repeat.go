@@ -6,8 +6,8 @@ import (
 	"math"
 	"slices"
 
-	"felix/internal/judge/bottleneck"
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/causes"
 	"felix/internal/judge/stat"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
@@ -37,7 +37,7 @@ func printStatistics(w io.Writer, trials []*runrecord.Record, verbose bool) {
 	summary.PrintOthers(p, valid...)
 	addInvalidTrials(p, len(trials)-len(valid), len(trials))
 	if len(valid) == 0 {
-		summary.PrintBottleneck(p, bottleneck.OfAll(trials).Lines())
+		summary.PrintBottleneck(p, causes.OfAll(trials).Lines())
 	}
 	for i := range groups {
 		if verbose {

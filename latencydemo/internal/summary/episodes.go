@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"felix/internal/judge/causes"
-	"felix/internal/judge/explain/episodetext"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
+	"felix/internal/show/explained/episodetext"
 	"felix/internal/small/phrase"
 )
 

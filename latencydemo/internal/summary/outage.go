@@ -1,9 +1,9 @@
 package summary
 
 import (
-	"felix/internal/judge/explain/episodetext"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/explained/episodetext"
 	"felix/internal/show/runkind"
 	"felix/internal/small/phrase"
 )

@@ -5,11 +5,11 @@ import (
 	"io"
 	"strings"
 
-	"felix/internal/judge/explain/episodetext"
 	"felix/internal/judge/proviso"
 	"felix/internal/machine/noise"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
+	"felix/internal/show/explained/episodetext"
 	"felix/internal/show/runkind"
 )
 

@@ -97,7 +97,7 @@ func (o *Options) Explain(x *engine.Engine) error {
 		return err
 	}
 	const failed = true
-	report := explained.Only(why, slices.Concat(why.Answer(failed), why.Evidence(failed, o.Verbose)))
+	report := explained.Only(why, slices.Concat(explained.Answer(why, failed), explained.Evidence(why, failed, o.Verbose)))
 	fmt.Fprintln(x.Stdout)
 	if err := report.WriteText(x.Stdout); err != nil || o.Markdown == "" {
 		return err

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"felix/internal/judge/causes"
-	"felix/internal/judge/explain/episodetext"
 	"felix/internal/machine/pause"
 	"felix/internal/record/store"
+	"felix/internal/show/explained/episodetext"
 	_ "felix/internal/testkit/hermetic"
 )
 

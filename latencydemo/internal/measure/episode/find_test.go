@@ -7,12 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"felix/internal/judge/explain/episodetext"
 	"felix/internal/machine/pause"
 	"felix/internal/plan/levels"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/show/explained/episodetext"
 )
 
 const seeds = 3

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"felix/internal/judge/explain/episodetext"
 	"felix/internal/plan/workload"
+	"felix/internal/show/explained/episodetext"
 	"felix/internal/testkit/racetest"
 )
 

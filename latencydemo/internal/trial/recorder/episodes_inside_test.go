@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"felix/internal/judge/explain/episodetext"
 	"felix/internal/machine/cputime"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/explained/episodetext"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/measure/stamped"
 	"felix/latencydemo/internal/measure/tracing"

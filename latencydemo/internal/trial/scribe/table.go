@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"felix/internal/judge/explain/episodetext"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
+	"felix/internal/show/explained/episodetext"
 	"felix/internal/small/phrase"
 	"felix/latencydemo/internal/measure"
 )

@@ -3,9 +3,9 @@ package validity
 import (
 	"slices"
 
-	"felix/internal/judge/explain/episodetext"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/explained/episodetext"
 	"felix/latencydemo/internal/trial/control"
 )
 

@@ -6,9 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"felix/internal/plan/workload"
+	"felix/internal/judge/absolute"
 	"felix/internal/record/runrecord"
-	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 )
 
@@ -21,7 +20,7 @@ func Memory(r *runrecord.Record) string {
 	}
 	t := &g.Memory
 	if t.Ns == 0 {
-		return "not judged: " + whyUnseen(r)
+		return "not judged: " + absolute.WhyUnseen(r)
 	}
 	text := ends(t, megabytes)
 	if g.Reported {
@@ -68,51 +67,6 @@ func Latency(r *runrecord.Record) string {
 	return "p50 " + ends(t, duration) + "; " + course(t, duration, "a drift")
 }
 
-// Doubt says why r cannot tell how a metric of growth goes on. r must have its trend.
-func Doubt(r *runrecord.Record, m runrecord.Metric) string {
-	t := m.Trend(r)
-	if m == runrecord.RSSGrowth && t.Ns == 0 {
-		return whyUnseen(r)
-	}
-	return doubt(t)
-}
-
-func doubt(t *runrecord.Trend) string {
-	switch t.Doubt {
-	case runrecord.DoubtShort:
-		return "the run is too short to tell whether the rise lasts"
-	case runrecord.DoubtHeap:
-		return "the run is too short to tell a leak from a JVM's heap that fills"
-	case runrecord.DoubtNative:
-		return "the JVM's heap shows no leak, but the run is too short to tell its filling from a leak outside it"
-	case runrecord.DoubtStore:
-		return "a leak could hide among what the server stores, until that has reached its limit"
-	case runrecord.DoubtReturns:
-		return "it rises at the end, but only to a level that the run has had before"
-	case runrecord.DoubtMachine:
-		return "the rise goes with other programs' load or the machine's speed"
-	case runrecord.DoubtUnseen:
-		return "it is unknown for too much of the run"
-	case runrecord.DoubtFewCycles:
-		return "the run has fewer than 4 cycles of its rate"
-	case runrecord.DoubtRestart:
-		return "a restart could hide a rise, and the stretches without one are too short"
-	case runrecord.DoubtPlanned:
-		return "the case changes it on purpose"
-	}
-	return string(t.Doubt)
-}
-
-func whyUnseen(r *runrecord.Record) string {
-	if r.Case.Topology == workload.TopologyInprocess {
-		return "the server shares its process with the bench"
-	}
-	if optional.OrZero(r.Server().Reported).MaxRSSBytes != nil {
-		return "the server has reported its memory too seldom"
-	}
-	return "the bench cannot see the server's memory, and the server does not report it"
-}
-
 func megabytes(bytes float64) string {
 	const resolution = 1e3
 	return phrase.Digits(math.Round(bytes/resolution)*resolution/1e6) + " MB"
@@ -138,7 +92,7 @@ func signedSlope(t *runrecord.Trend, perMinute float64, text func(float64) strin
 // course says what follows from the curve. fault names a rise that lasts.
 func course(t *runrecord.Trend, text func(float64) string, fault string) string {
 	if t.Slope == nil {
-		return "not judged: " + doubt(t)
+		return "not judged: " + absolute.TrendDoubt(t)
 	}
 	slope := signedSlope(t, t.Slope.PerMinute, text)
 	bound := fmt.Sprintf(" (at most %s, n=%d parts)", signedSlope(t, t.Slope.Most, text), t.Parts)
@@ -146,7 +100,7 @@ func course(t *runrecord.Trend, text func(float64) string, fault string) string 
 	case runrecord.CourseGrows:
 		return fmt.Sprintf("it keeps growing, as with %s (%s, n=%d parts)", fault, slope, t.Parts)
 	case runrecord.CourseUndecided:
-		return "undecided: " + doubt(t) + bound
+		return "undecided: " + absolute.TrendDoubt(t) + bound
 	case runrecord.CourseSawtooth:
 		return "a sawtooth whose troughs stay level" + bound
 	case runrecord.CourseLevelsOff:

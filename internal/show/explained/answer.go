@@ -1,10 +1,11 @@
-package explain
+package explained
 
 import (
 	"fmt"
 	"math"
 	"slices"
 
+	"felix/internal/judge/explain"
 	"felix/internal/judge/pairing"
 	"felix/internal/plan/casekey"
 	"felix/internal/plan/workload"
@@ -22,26 +23,26 @@ const (
 
 // Answer returns what belongs right below a verdict: the load that differs most, the cause, and the next step. It is empty if
 // nothing has changed. If the verdict is a failure, the cause of an improvement is no answer either.
-func (x *Explanation) Answer(failed bool) []Paragraph {
+func Answer(x *explain.Explanation, failed bool) []Paragraph {
 	if len(x.Cases) == 0 || x.Run != nil {
 		return nil
 	}
-	c := x.named(0)
-	effect := c.leadingEffect()
-	if improved := effect != nil && !effect.LooksWorse(); c.CauseSentence() == "" || failed && improved {
+	c := x.Named(0)
+	effect := c.LeadingEffect()
+	if improved := effect != nil && !effect.LooksWorse(); CauseSentence(c) == "" || failed && improved {
 		return nil
 	}
 	load := []string{casekey.ParseKey(c.Name).Without("cpus", "awake", workload.LoneFactor).String()}
-	if slices.ContainsFunc(c.Needs, func(n Need) bool { return n.Needed != nil && *n.Needed }) {
-		load = append(load, "the regression needs "+c.needSentences()[0])
+	if slices.ContainsFunc(c.Needs, func(n explain.Need) bool { return n.Needed != nil && *n.Needed }) {
+		load = append(load, "the regression needs "+needSentences(c)[0])
 	}
-	return withoutEmpty(append([]Paragraph{{"load", load}, c.causeParagraph()}, x.nextParagraphs(c)...))
+	return withoutEmpty(append([]Paragraph{{"load", load}, causeParagraph(c)}, nextParagraphs(x, c)...))
 }
 
 // Evidence returns the paragraphs that follow Answer(failed), and do not repeat it. Unless it is verbose, it leaves out side
 // effects and whatever is not significant.
-func (x *Explanation) Evidence(failed, verbose bool) []Paragraph {
-	all, answered := x.Paragraphs(), x.Answer(failed) != nil
+func Evidence(x *explain.Explanation, failed, verbose bool) []Paragraph {
+	all, answered := Paragraphs(x), Answer(x, failed) != nil
 	for i := range all {
 		p, shown := &all[i], true
 		switch p.Label {
@@ -55,7 +56,7 @@ func (x *Explanation) Evidence(failed, verbose bool) []Paragraph {
 			shown = verbose
 		case effectLabel:
 			if !verbose && len(x.Cases) > 0 && len(x.Cases[0].Effects) > 0 {
-				p.Lines = x.Cases[0].significantSentences()
+				p.Lines = significantSentences(&x.Cases[0])
 			}
 		}
 		if !shown {
@@ -69,14 +70,16 @@ func withoutEmpty(paragraphs []Paragraph) []Paragraph {
 	return slices.DeleteFunc(paragraphs, func(p Paragraph) bool { return len(p.Lines) == 0 || p.Lines[0] == "" })
 }
 
-func (c *Case) causeParagraph() Paragraph { return Paragraph{causeLabel, []string{c.CauseSentence()}} }
+func causeParagraph(c *explain.Case) Paragraph {
+	return Paragraph{causeLabel, []string{CauseSentence(c)}}
+}
 
 // nextParagraphs has a command, advice, or both if the command takes the profiles that are missing.
-func (x *Explanation) nextParagraphs(c *Case) []Paragraph {
-	step := c.NextStep()
-	advice, commands := Paragraph{adviceLabel, []string{step}}, Paragraph{nextLabel, x.nextCommands(c)}
+func nextParagraphs(x *explain.Explanation, c *explain.Case) []Paragraph {
+	step := NextStep(c)
+	advice, commands := Paragraph{adviceLabel, []string{step}}, Paragraph{nextLabel, nextCommands(x, c)}
 	switch {
-	case c.NextStepIsCommand():
+	case NextStepIsCommand(c):
 		return []Paragraph{{nextLabel, []string{step}}}
 	case c.Code == nil || step == "":
 		return []Paragraph{advice, commands}
@@ -85,10 +88,10 @@ func (x *Explanation) nextParagraphs(c *Case) []Paragraph {
 }
 
 // significantSentences is effectSentences for only the results that have changed.
-func (c *Case) significantSentences() (lines []string) {
+func significantSentences(c *explain.Case) (lines []string) {
 	for i := range c.Effects {
-		if e := &c.Effects[i]; e.isStated() {
-			lines = append(lines, e.statement())
+		if e := &c.Effects[i]; isStated(e) {
+			lines = append(lines, statement(e))
 		}
 	}
 	if lines == nil {
@@ -99,28 +102,28 @@ func (c *Case) significantSentences() (lines []string) {
 
 // Share is a Part as readers see it.
 type Share struct {
-	Kind    PartKind
+	Kind    explain.PartKind
 	Time    string  // with its unit
 	Percent float64 // of the whole change
 }
 
 // Shares returns a title that states the whole change, and those of its parts that do not round to 0 %.
-func (c *Case) Shares() (title string, shares []Share) {
-	total := c.partsNs()
+func Shares(c *explain.Case) (title string, shares []Share) {
+	total := c.PartsNs()
 	for _, p := range c.Parts {
 		if percent := 100 * p.Ns / total; math.Round(percent) > 0 {
 			shares = append(shares, Share{Kind: p.Kind, Time: timeText(p.Ns), Percent: percent})
 		}
 	}
-	return fmt.Sprintf("the %s %s by %s", c.PartsName(), phrase.Either(total > 0, "rose", "fell"), timeText(total)), shares
+	return fmt.Sprintf("the %s %s by %s", PartsName(c), phrase.Either(total > 0, "rose", "fell"), timeText(total)), shares
 }
 
 // partSentences lists the parts, unless the cause is the only one.
-func (c *Case) partSentences() []string {
+func partSentences(c *explain.Case) []string {
 	if len(c.Parts) < 2 {
 		return nil
 	}
-	title, shares := c.Shares()
+	title, shares := Shares(c)
 	lines := []string{title + ":"}
 	for _, s := range shares {
 		lines = append(lines, fmt.Sprintf("%s (%.0f %%) %s", s.Time, s.Percent, s.Kind))

@@ -1,5 +1,5 @@
 // Package episodetext puts the episodes and the drift of a run into words, the same in a summary, an explanation, a chart and a
-// report. It is apart from package explain, which reads profiles, so that latencydemo need not link that.
+// report. It is apart from package explained, so that latencydemo need not link the gate and the explanations.
 package episodetext
 
 import (

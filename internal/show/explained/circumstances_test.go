@@ -1,10 +1,11 @@
-package explain
+package explained
 
 import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
+	"felix/internal/judge/explain"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 )
@@ -15,14 +16,14 @@ func TestLimitsOfASideAreNamed(t *testing.T) {
 	}
 	killed := limited(0)
 	killed.Invalidate(finding.CodeOutOfMemory.Reason("text"))
-	c := Case{Base: "old", Head: "new", trials: &Trials{
+	c := explain.Case{Base: "old", Head: "new", Trials: &explain.Trials{
 		Base: []*runrecord.Record{limited(0), {}}, Head: []*runrecord.Record{limited(3), limited(1)}, HeadInvalid: []*runrecord.Record{killed},
 	}}
 	want := []string{
 		"the server of new was killed for lack of memory in 1 of 3 trials",
 		"the server of new was throttled by its quota of 0.5 CPUs in 2 of 3 trials",
 	}
-	if diff := cmp.Diff(want, c.limitsParagraph().Lines); diff != "" {
+	if diff := cmp.Diff(want, limitsParagraph(&c).Lines); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }

@@ -1,11 +1,11 @@
-package bottleneck_test
+package causes_test
 
 import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
-	"felix/internal/judge/bottleneck"
+	"felix/internal/judge/causes"
 	"felix/internal/record/runrecord"
 	_ "felix/internal/testkit/hermetic"
 )
@@ -23,7 +23,7 @@ func TestAmong(t *testing.T) {
 		{trials{disk, cpu, disk}, []string{"the server's disk (2 of 3 trials)"}},
 		{trials{disk, cpu}, []string{"unknown: it was the server's CPU in 1 and the server's disk in 1 of 2 trials"}},
 	} {
-		if diff := cmp.Diff(tt.want, bottleneck.Among(tt.trials).Lines()); diff != "" {
+		if diff := cmp.Diff(tt.want, causes.Among(tt.trials).Lines()); diff != "" {
 			t.Errorf("%v (-want +got):\n%s", tt.trials, diff)
 		}
 	}

@@ -1,5 +1,4 @@
-// Package bottleneck sums up what has limited several trials of one case. Package causes names that for each.
-package bottleneck
+package causes
 
 import (
 	"fmt"

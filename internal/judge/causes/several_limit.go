@@ -1,10 +1,9 @@
-package bottleneck
+package causes
 
 import (
 	"fmt"
 	"strings"
 
-	"felix/internal/judge/causes"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 )
@@ -26,17 +25,17 @@ type Waiter struct {
 // LimitOf returns nil if the trials name no cause, and nothing in them is blocked for most of the time.
 func LimitOf(trials []*runrecord.Record) *Limit {
 	const leastPercent = 50
-	l, percents := &Limit{Waiting: []Waiter{}}, make([][]float64, len(causes.Handovers))
+	l, percents := &Limit{Waiting: []Waiter{}}, make([][]float64, len(Handovers))
 	if cause := OfAll(trials); cause != nil && cause.Known() {
 		l.Cause, l.Place = cause, cause.Code.Name()
 	}
 	for _, r := range trials {
-		signals := causes.Of(r)
-		for i, h := range causes.Handovers {
+		signals := Of(r)
+		for i, h := range Handovers {
 			percents[i] = append(percents[i], 100*signals.BlockedAt(h))
 		}
 	}
-	for i, h := range causes.Handovers {
+	for i, h := range Handovers {
 		if percent := stat.Median(percents[i]); percent >= leastPercent {
 			l.Place, l.Waiting = h.WaitsFor, append(l.Waiting, Waiter{h.Waiter, percent})
 		}

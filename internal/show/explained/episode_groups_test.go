@@ -1,12 +1,12 @@
-package explain_test
+package explained_test
 
 import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
-	"felix/internal/judge/explain"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/explained"
 )
 
 func TestHeadlineTellsADelayFromALength(t *testing.T) {
@@ -17,7 +17,7 @@ func TestHeadlineTellsADelayFromALength(t *testing.T) {
 		"Every 5.00 s the machine held messages up for up to 35.0 ms, in episodes of up to 600 ms": {long, long},
 		"At 2.0 s the server stopped for 600 ms":                                                   {stop},
 	} {
-		if diff := cmp.Diff(want, explain.Headline(episodes)); diff != "" {
+		if diff := cmp.Diff(want, explained.Headline(episodes)); diff != "" {
 			t.Error(diff)
 		}
 	}

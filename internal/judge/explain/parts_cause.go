@@ -1,0 +1,67 @@
+package explain
+
+import (
+	"slices"
+
+	"felix/internal/record/runrecord"
+)
+
+// Cause returns the part that accounts for the change, or nil if too much is unexplained. Whatever slows a server also adds some
+// CPU time and some waiting for a CPU, so these parts need half of the change. A third is enough with a function or a wait.
+func (c *Case) Cause() *Part {
+	if c.Overload != nil {
+		return &c.Overload.cause
+	}
+	if len(c.Parts) == 0 {
+		return nil
+	}
+	p, needed := &c.Parts[0], 1.0/2
+	if p.Function != "" || p.isWait() {
+		needed = 1.0 / 3
+	}
+	if p.Kind == PartUnexplained || p.Ns/c.PartsNs() < needed {
+		return nil
+	}
+	return p
+}
+
+func (p *Part) isWait() bool { return p.Kind == PartDisk || p.Kind == PartSleep }
+
+// WaitsMost reports whether the Cause is a wait of the server.
+func (c *Case) WaitsMost() bool { return c.Cause() != nil && c.Cause().isWait() }
+
+// PartsNs returns the change that the parts divide.
+func (c *Case) PartsNs() (sum float64) {
+	for _, p := range c.Parts {
+		sum += p.Ns
+	}
+	return sum
+}
+
+// NewLimit returns the bottleneck that only a worse head has, or nil.
+func (c *Case) NewLimit() *runrecord.Bottleneck {
+	var b *runrecord.Bottleneck
+	if e := c.LeadingEffect(); e != nil && e.LooksWorse() {
+		b = newBottleneck(c.Trials.Base, c.Trials.Head)
+	} else if c.Invalid != nil && slices.ContainsFunc(c.Trials.HeadInvalid, FellBehind) {
+		b = newBottleneck(c.Trials.Base, c.Trials.HeadInvalid)
+	}
+	if b != nil && b.Code == runrecord.BottleneckClients && c.OnlyServersDiffer {
+		return nil
+	}
+	return b
+}
+
+// NetworkLimit returns NewLimit if that lies in the network, and otherwise nil.
+func (c *Case) NetworkLimit() *runrecord.Bottleneck {
+	if b := c.NewLimit(); b != nil && slices.Contains(networkBottlenecks, b.Code) {
+		return b
+	}
+	return nil
+}
+
+// ServerAllocations returns the change of the memory that the server allocates, or nil if that is unknown.
+func (c *Case) ServerAllocations() *Change { return c.find("allocated memory", ServerProcess) }
+
+// HasWaitProfiles reports whether head's server has any.
+func (c *Case) HasWaitProfiles() bool { return len(withWaits(c.headProfiles)) > 0 }

@@ -7,6 +7,7 @@ import (
 
 	"felix/internal/record/runrecord"
 	"felix/internal/show/explained"
+	_ "felix/internal/testkit/hermetic"
 )
 
 func TestHeadlineTellsADelayFromALength(t *testing.T) {

@@ -44,24 +44,16 @@ func HodgesLehmann(ds []float64, level float64) (estimate float64, iv Interval, 
 	}
 	averages := walshAverages(xs)
 	k, coverage := walshRank(n, level)
-	return medianSorted(averages), intervalAtRank(averages, k, coverage), coverage >= level
+	return averages.median(), averages.interval(k, coverage), coverage >= level
 }
 
-// walshAverages returns (xs[i]+xs[j])/2 for all i <= j, in ascending order.
-func walshAverages(xs []float64) []float64 {
-	n := len(xs)
-	averages := make([]float64, 0, n*(n+1)/2)
-	for i, a := range xs {
-		for _, b := range xs[i:] {
-			average := a/2 + b/2 // a+b can overflow
-			if math.IsNaN(average) {
-				average = 0 // opposite infinities
-			}
-			averages = append(averages, average)
-		}
+// walshAverages returns (xs[i]+xs[j])/2 for all i <= j. xs must be in ascending order.
+func walshAverages(xs []float64) pairSums {
+	halves := slices.Clone(xs) // a+b can overflow
+	for i := range halves {
+		halves[i] /= 2
 	}
-	slices.Sort(averages)
-	return averages
+	return pairSums{rows: halves, columns: halves, triangle: true}
 }
 
 // walshRank returns the largest k for which the interval from the k-th smallest to the k-th largest
@@ -100,24 +92,21 @@ func walshRankNormal(n int, level float64) (k int, coverage float64) {
 func Shift(base, head []float64, level float64) (estimate float64, iv Interval, ok bool) {
 	base, head = sorted(base), sorted(head)
 	diffs := pairwiseDifferences(base, head)
-	estimate = medianSorted(diffs)
-	if len(diffs) < 2 {
+	estimate = diffs.median()
+	if diffs.len() < 2 {
 		return estimate, noInterval(), false
 	}
 	k, coverage := shiftRank(len(base), len(head), level)
-	return estimate, intervalAtRank(diffs, k, coverage), coverage >= level
+	return estimate, diffs.interval(k, coverage), coverage >= level
 }
 
-// pairwiseDifferences returns h - b for every h in head and b in base, in ascending order.
-func pairwiseDifferences(base, head []float64) []float64 {
-	diffs := make([]float64, 0, len(base)*len(head))
-	for _, h := range head {
-		for _, b := range base {
-			diffs = append(diffs, h-b)
-		}
+// pairwiseDifferences returns h - b for every h in head and b in base. Both must be in ascending order.
+func pairwiseDifferences(base, head []float64) pairSums {
+	negated := make([]float64, len(base))
+	for i, b := range base {
+		negated[len(base)-1-i] = -b
 	}
-	slices.Sort(diffs)
-	return diffs
+	return pairSums{rows: head, columns: negated}
 }
 
 // shiftRank returns the largest k for which the interval from the k-th smallest to the k-th largest
@@ -132,15 +121,4 @@ func shiftRank(na, nb int, level float64) (k int, coverage float64) {
 	}
 	counts := countsOfU(na, nb)
 	return intervalRankExact(counts, floats.Sum(counts), level)
-}
-
-// countsOfU returns the null distribution of U without ties. Element u, from 0 to na*nb, is the
-// number of ways to divide the ranks between the samples so that the statistic is u.
-func countsOfU(na, nb int) []float64 {
-	n := min(na, nb) // U has the same distribution for both samples, and the smaller is cheaper
-	byRankSum := choiceSums(untiedRanks(na+nb), n)
-	// U is the amount by which the sample's rank sum exceeds 1 + 2 + ... + n.
-	minRankSum := n * (n + 1) / 2
-	maxRankSum := minRankSum + na*nb
-	return byRankSum[minRankSum : maxRankSum+1]
 }

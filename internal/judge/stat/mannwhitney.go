@@ -3,6 +3,7 @@ package stat
 import (
 	"math"
 	"slices"
+	"sync"
 
 	"gonum.org/v1/gonum/floats"
 )
@@ -49,32 +50,47 @@ func mannWhitneyExact(ranks []float64, na, nb int, u float64) tails {
 		ofB := mannWhitneyExact(ranks, nb, na, uOfB)
 		return tails{less: ofB.greater, greater: ofB.less}
 	}
-	counts := choiceSums(doubled(ranks), na)
-	return exactTails(counts, u+smallestRankSum(na))
+	if tieTerm(ranks) == 0 {
+		return exactTails(countsOfU(na, nb), int(u))
+	}
+	weights := slices.Sorted(slices.Values(doubled(ranks)))
+	aboveLeast := int(2 * (u + smallestRankSum(na)))
+	for _, w := range weights[:na] {
+		aboveLeast -= w
+	}
+	return exactTails(choiceSums(weights, na), aboveLeast)
 }
 
-// choiceSums returns a slice whose element s is the number of ways to choose n of the weights so
-// that they sum to s. For example, two of the weights 1, 2, 3, 4 give the sums 3, 4, 6 and 7 in one
-// way each, and 5 in two ways.
+// untiedCounts holds the results of countsOfU, by the smaller and the larger size. A comparison asks for the same ones for every figure.
+var untiedCounts sync.Map
+
+// countsOfU returns the null distribution of U without ties. Element u, from 0 to na*nb, is the
+// number of ways to divide the ranks between the samples so that the statistic is u. The result is shared, and must not be modified.
+func countsOfU(na, nb int) []float64 {
+	sizes := [2]int{min(na, nb), max(na, nb)} // U has the same distribution for both samples, and the smaller is cheaper
+	counts, known := untiedCounts.Load(sizes)
+	if !known {
+		counts = choiceSums(untiedRanks(na+nb), sizes[0])
+		untiedCounts.Store(sizes, counts)
+	}
+	return counts.([]float64)
+}
+
+// choiceSums returns a slice whose element s is the number of ways to choose n of the weights so that their sum is s above the least
+// possible one. The weights must be in ascending order. For example, two of the weights 1, 2, 3, 4 give the sums 3, 4, 6 and 7 in one
+// way each, and 5 in two ways, so the result is 1, 1, 2, 1, 1.
 func choiceSums(weights []int, n int) []float64 {
-	total := 0
-	for _, w := range weights {
-		total += w
+	// ways[k] is the result for k of the weights seen so far. A choice that leaves out more than spare of them cannot reach n.
+	ways, spare := make([][]float64, n+1), len(weights)-n
+	ways[0] = []float64{1}
+	for k := 1; k <= n; k++ {
+		ways[k] = make([]float64, 0, cap(ways[k-1])+weights[k-1+spare]-weights[k-1])
 	}
-	// ways[k][sum] counts the choices of k weights with that sum.
-	ways := make([][]float64, n+1)
-	for k := range ways {
-		ways[k] = make([]float64, total+1)
-	}
-	ways[0][0] = 1
-	maxSum := 0 // sum of the weights seen so far
 	for i, w := range weights {
-		maxSum += w
-		for k := min(n, i+1); k >= 1; k-- { // downwards, so that each weight is chosen only once
-			without, with := ways[k-1], ways[k]
-			for sum := maxSum; sum >= w; sum-- {
-				with[sum] += without[sum-w]
-			}
+		for k := min(n, i+1); k >= max(1, i+1-spare); k-- { // downwards, so that each weight is chosen only once
+			without, above := ways[k-1], w-weights[k-1]
+			ways[k] = ways[k][:above+len(without)]
+			floats.Add(ways[k][above:], without)
 		}
 	}
 	return ways[n]

@@ -52,10 +52,9 @@ func newExactTest(statistic float64, n int, p tails) Test {
 	return t
 }
 
-// exactTails returns the p-values of rankSum. counts[s] is the number of equally likely outcomes
-// whose doubled ranks sum to s.
-func exactTails(counts []float64, rankSum float64) tails {
-	observed := int(2 * rankSum)
+// exactTails returns the p-values of an observed statistic. counts[s] is the number of equally likely outcomes
+// whose statistic is s.
+func exactTails(counts []float64, observed int) tails {
 	outcomes := floats.Sum(counts)
 	return tails{
 		less:    floats.Sum(counts[:observed+1]) / outcomes,

@@ -44,7 +44,7 @@ func SignedRank(ds []float64, shift float64) Test {
 // likely to make up W. A p-value is the fraction of subsets whose sum is at least as extreme as w.
 func signedRankExact(ranks []float64, w float64) Test {
 	counts := subsetSums(doubled(ranks))
-	return newExactTest(w, len(ranks), exactTails(counts, w))
+	return newExactTest(w, len(ranks), exactTails(counts, int(2*w)))
 }
 
 // signedRankNormal approximates the p-values of w.

@@ -18,6 +18,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"syscall"
@@ -40,10 +41,17 @@ type exitCodeError int
 
 func (c exitCodeError) Error() string { return fmt.Sprintf("exit code %d", int(c)) }
 
+// softMemoryLimit keeps the garbage of a large session from doubling its memory. A session that needs more gets it, at up to twice
+// the CPU time.
+const softMemoryLimit = 440e6
+
 func main() {
 	// A write to a closed pipe should fail with EPIPE, which run handles, and not kill the process.
 	signal.Ignore(syscall.SIGPIPE)
 	display.FitTo(os.Stdout)
+	if os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(softMemoryLimit)
+	}
 	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
 }
 

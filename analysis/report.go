@@ -13,7 +13,8 @@ import (
 const reportHelp = `analysis report [SESSION…] writes one HTML page about a session: the verdict, the most important
 figures, charts, single runs over time, every case and trial, and how it was measured. The page
 needs no network. By default it is about the newest session. With several sessions, the page
-compares each with the first one, and is written into that one's directory as report-ID-vs-ID.html.`
+compares each with the first one, and is written into that one's directory as report-ID-vs-ID.html.
+To stay below 1 MB, the page of a large session leaves out details, and says which.`
 
 // runReport implements "analysis report". It writes a self-contained HTML page about one or more
 // recorded benchmark sessions, and prints the path of the page.

@@ -332,6 +332,10 @@ func (g *gallery) distribution(list []cell, varying []string, source string) {
 		Shape:   sharedShape(list),
 		Notes:   promiseNotes(list),
 	}}
+	if g.byKind["distribution"] >= maxPicturesPerKind { // it will be skipped, so it needs no curves
+		g.add("distribution", f)
+		return
+	}
 	names := namesOf(list, varying)
 	for i, c := range list {
 		name := names[i]

@@ -33,7 +33,7 @@ func FindRecords(resultsDir string, names []string, say load.Say) (*store.Sessio
 		case len(names) > 1 && s.OnlyRun == "", dir != "" && !load.SameFile(dir, s.Dir):
 			return nil, nil, cli.Usagef(findRecordsHint, "%d sessions: want one", len(names))
 		}
-		found, err := reader.All(s, store.RecordsFile)
+		found, err := reader.Lean(s)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -46,10 +46,10 @@ func FindRecords(resultsDir string, names []string, say load.Say) (*store.Sessio
 	return s, records, err
 }
 
-// RecordsByRunID reads the full records of a session whose cells have already been read. It logs nothing,
+// RecordsByRunID reads the lean records of a session whose cells have already been read. It logs nothing,
 // because unreadable lines were reported then.
 func RecordsByRunID(s *store.Session) (map[string]*runrecord.Record, error) {
-	all, err := store.NewSessionReader(load.SayNothing).All(s, store.RecordsFile)
+	all, err := store.NewSessionReader(load.SayNothing).Lean(s)
 	records := map[string]*runrecord.Record{}
 	for _, r := range all {
 		records[r.RunID] = r

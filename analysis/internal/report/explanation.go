@@ -3,6 +3,7 @@ package report
 import (
 	"strings"
 
+	"felix/analysis/internal/input"
 	"felix/analysis/internal/load"
 	"felix/analysis/internal/why"
 	"felix/internal/judge/explain"
@@ -61,7 +62,12 @@ func (sr *Report) explainComparison() (*explain.Explanation, error) {
 	first := sr.sessions[0]
 	if len(sr.sessions) == 2 {
 		second := sr.sessions[1]
-		return why.Two(sr.resultsDir, first.Label, second.Label, load.SayNothing)
+		sides, err := input.ReadSingleStateSides(sr.resultsDir, []string{first.Label, second.Label}, load.SayNothing)
+		if err != nil {
+			return nil, err
+		}
+		sides[0].Records, sides[1].Records = first.Records, second.Records // one copy of them is large enough
+		return why.OfSides(sr.resultsDir, sides[0], sides[1], load.SayNothing)
 	}
 	return why.Arms(sr.resultsDir, first.Session.Dir, load.SayNothing)
 }

@@ -9,7 +9,11 @@ import (
 	"fmt"
 	"html/template"
 	"io"
+	"iter"
 	"slices"
+
+	"felix/analysis/internal/input"
+	"felix/internal/record/runrecord"
 )
 
 // MaxBytes is the maximum size of a page, chosen so that the page can be attached to an email or a pull request.
@@ -42,7 +46,7 @@ var pageTemplate = template.Must(template.New("page").Parse(pageText))
 type templateData struct {
 	Page
 	Data       template.HTML // Page.Trials and Page.Runs, encoded by compressedJSON
-	RecordData template.HTML // the records that fit, encoded by compressedJSON
+	RecordData template.HTML // the records that fit, encoded by packRecords
 	Colors     template.CSS  // the style sheet of the charts
 	UPlotCSS   template.CSS
 	CSS        template.CSS
@@ -50,64 +54,33 @@ type templateData struct {
 	JS         template.JS
 }
 
-// Write renders the page to w, with as many records as fit in MaxBytes. chartCSS is the style sheet
-// of the charts. A page that is too large even without records loses time lines from the end. Write fails
-// if that is not enough.
+// Write renders the page to w. chartCSS is the style sheet of the charts. A page that would exceed MaxBytes leaves out details, and says
+// which. The records get the room that remains.
 func (p *Page) Write(w io.Writer, chartCSS string) error {
-	scriptData, err := compressedJSON(map[string]any{"cells": p.Trials, "runs": p.Runs})
+	fitted, err := p.fit(chartCSS)
 	if err != nil {
 		return err
 	}
-	numRecords := len(p.Records)
-	for {
-		html, err := p.render(chartCSS, scriptData, numRecords)
-		if err != nil {
-			return err
-		}
-		if len(html) <= MaxBytes {
-			_, err = w.Write(html)
-			return err
-		}
-		if numRecords == 0 && len(p.Runs) > 1 {
-			return p.withFewerRuns().Write(w, chartCSS)
-		}
-		if numRecords == 0 {
-			return fmt.Errorf("the page would have %d bytes, more than %d: choose fewer sessions",
-				len(html), MaxBytes)
-		}
-		numRecords -= recordsToDrop(numRecords, len(html), len(scriptData))
+	bare, err := fitted.render(chartCSS, "", 0)
+	if err != nil {
+		return err
 	}
+	const digitsOfCount = 8 // of the records in their note
+	data, n, err := packRecords(p.Records, MaxBytes-len(bare)-digitsOfCount)
+	if err != nil {
+		return err
+	}
+	html, err := fitted.render(chartCSS, data, n)
+	if err != nil {
+		return err
+	}
+	_, err = w.Write(html)
+	return err
 }
 
-// withFewerRuns returns a copy of p with the first half of its time lines.
-func (p *Page) withFewerRuns() *Page {
-	const note = "This page has no room for all time lines. analysis report RUN shows that of any run."
-	smaller := *p
-	smaller.Runs = p.Runs[:len(p.Runs)/2]
-	if !slices.Contains(p.Notes, note) {
-		smaller.Notes = append(slices.Clone(p.Notes), note)
-	}
-	return &smaller
-}
-
-// recordsToDrop estimates how many of its numRecords records an oversized page must lose. It assumes
-// that the records are equally large and make up all of the page except the script's data. The
-// result is between 1 and numRecords, so that every attempt makes progress.
-func recordsToDrop(numRecords, pageBytes, scriptDataBytes int) int {
-	excessBytes := pageBytes - MaxBytes
-	recordBytes := max(1, pageBytes-scriptDataBytes)
-	estimate := excessBytes * numRecords / recordBytes
-	return min(max(1, estimate), numRecords)
-}
-
-// render returns the HTML of the page with its first numRecords records. scriptData holds the
-// encoded trials and timelines.
-func (p *Page) render(chartCSS, scriptData string, numRecords int) ([]byte, error) {
-	byRun := map[string]json.RawMessage{}
-	for _, r := range p.Records[:numRecords] {
-		byRun[r.Run] = r.JSON
-	}
-	recordData, err := compressedJSON(byRun)
+// render returns the HTML of the page. recordData holds the first numRecords records.
+func (p *Page) render(chartCSS, recordData string, numRecords int) ([]byte, error) {
+	scriptData, err := compressedJSON(map[string]any{"cells": p.Trials, "runs": p.Runs})
 	if err != nil {
 		return nil, err
 	}
@@ -121,14 +94,58 @@ func (p *Page) render(chartCSS, scriptData string, numRecords int) ([]byte, erro
 		UPlotJS:    template.JS("/*\n" + uplotLicense + "*/\n" + uplotJS),
 		JS:         template.JS(js),
 	}
-	if numRecords < len(p.Records) {
+	if numRecords < p.NumRecords {
 		note := fmt.Sprintf("This page holds the records of %d of %d trials, so that it stays below %d kB.",
-			numRecords, len(p.Records), MaxBytes/1000)
+			numRecords, p.NumRecords, MaxBytes/1000)
 		data.Notes = append(slices.Clone(p.Notes), note)
 	}
 	var b bytes.Buffer
 	err = pageTemplate.Execute(&b, data)
 	return b.Bytes(), err
+}
+
+// packRecords returns the first n records by their run ids, in the encoding of compressedJSON and in at most room bytes. It reads only
+// one more than it has room for.
+func packRecords(records iter.Seq2[*runrecord.Record, error], room int) (data string, n int, err error) {
+	if records == nil {
+		return "", 0, nil
+	}
+	const endBytes = 64 // of the object and the gzip stream
+	var entries [][]byte
+	var probe bytes.Buffer
+	z := gzip.NewWriter(&probe)
+	for r, err := range records {
+		if err != nil {
+			return "", 0, err
+		}
+		entry, err := json.Marshal(map[string]any{r.RunID: input.WithoutHistograms(r)})
+		if err != nil {
+			return "", 0, fmt.Errorf("record of run %s: %w", r.RunID, err)
+		}
+		if entry = entry[:len(entry)-1]; len(entries) > 0 { // joins the objects into one
+			entry[0] = ','
+		}
+		if writeFlushed(z, entry); base64.StdEncoding.EncodedLen(probe.Len()+endBytes) > room {
+			break
+		}
+		entries = append(entries, entry)
+	}
+	if len(entries) == 0 {
+		return "", 0, nil
+	}
+	var packed bytes.Buffer // a stream cannot take back the entry that did not fit
+	z.Reset(&packed)
+	for _, entry := range append(entries, []byte("}")) {
+		writeFlushed(z, entry)
+	}
+	err = z.Close()
+	return base64.StdEncoding.EncodeToString(packed.Bytes()), len(entries), err
+}
+
+// writeFlushed makes the size of text show in the buffer behind z, which cannot fail.
+func writeFlushed(z *gzip.Writer, text []byte) {
+	_, _ = z.Write(text)
+	_ = z.Flush()
 }
 
 // compressedJSON returns v as JSON, gzipped and in base64. The page's script unpacks it.

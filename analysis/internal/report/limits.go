@@ -44,7 +44,7 @@ func (sr *Report) addLimits(p *Page) error {
 }
 
 func heldLimits(s *store.Session) (held []absolute.HeldLimit, err error) {
-	records, err := store.NewSessionReader(load.SayNothing).All(s, store.RecordsFile) // in full, for a limit on any percentile
+	records, err := store.NewSessionReader(load.SayNothing).Lean(s) // with histograms, for a limit on any percentile
 	if err != nil {
 		return nil, err
 	}

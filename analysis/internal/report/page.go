@@ -1,10 +1,11 @@
 package report
 
 import (
-	"encoding/json"
 	"html/template"
+	"iter"
 
 	"felix/analysis/internal/chart"
+	"felix/internal/record/runrecord"
 )
 
 // Page is the content of a report. The fields are in display order.
@@ -49,6 +50,7 @@ type Page struct {
 	Rows      [][]Value
 	Trials    [][]Trial // Trials[i] belongs to Rows[i]
 	TableNote string    // explains the columns
+	RowsNote  string    // says how many rows are left out; empty if none is
 	Faults    bool      // the names of some rows may hold a command
 
 	// The end of the page says how the results were measured.
@@ -56,9 +58,9 @@ type Page struct {
 	Command string // shell command that reruns the session
 	Notes   []string
 
-	// Records holds the raw trial records, most important first. If the page would exceed MaxBytes,
-	// Write drops records from the end and adds a note to the page.
-	Records []Record
+	// Records reads the records of the trials, most important first. Write embeds those that it has room for.
+	Records    iter.Seq2[*runrecord.Record, error]
+	NumRecords int
 }
 
 // Tone says whether a figure or a verdict is good news.
@@ -174,9 +176,3 @@ type Trial struct {
 
 // Fact is one item of the test setup, such as the machine.
 type Fact struct{ Name, Value string }
-
-// Record is the record of a trial, as JSON.
-type Record struct {
-	Run  string // run id
-	JSON json.RawMessage
-}

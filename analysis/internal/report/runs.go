@@ -2,8 +2,7 @@ package report
 
 import (
 	"cmp"
-	"encoding/json"
-	"fmt"
+	"iter"
 	"math"
 	"os"
 	"slices"
@@ -12,7 +11,6 @@ import (
 	"time"
 
 	"felix/analysis/internal/chart"
-	"felix/analysis/internal/input"
 	"felix/analysis/internal/load"
 	"felix/analysis/internal/view"
 	"felix/internal/record/runrecord"
@@ -25,30 +23,48 @@ import (
 // shows. Notable runs, such as an unusually slow run, are shown in addition.
 const maxTypicalRuns = 24
 
-// addRuns adds the timelines of the notable and typical runs to the page, and embeds the JSON
-// records of all runs.
+// addRuns adds the timelines of the notable and typical runs to the page, and the records of all runs.
 func (sr *Report) addRuns(p *Page, say load.Say) error {
+	// A page has room for a few hundred records, so they are read in batches of about that size.
+	const recordsPerBatch = 128
 	typicalPerSession := maxTypicalRuns / len(sr.sessions)
-	var plottedRecords, otherRecords []*runrecord.Record
+	var ofPlotted, ofOthers []batchOfRuns
 	for _, s := range sr.sessions {
-		records, err := s.FullRecords(s.Runs)
+		plotted := runsToPlot(s, typicalPerSession)
+		records, err := s.FullRecords(plotted)
 		if err != nil {
 			return err
 		}
-		plotted := runsToPlot(s, typicalPerSession)
 		p.Runs = append(p.Runs, sr.pageTimelines(s, plotted, records, say)...)
+		p.NumRecords += len(s.Runs)
 
-		for _, run := range plotted {
-			plottedRecords = append(plottedRecords, records[run.Line])
+		ofPlotted = append(ofPlotted, batchOfRuns{s, plotted})
+		others := slices.DeleteFunc(slices.Clone(s.Runs), func(run view.Run) bool { return includesRun(plotted, run) })
+		for runs := range slices.Chunk(others, recordsPerBatch) {
+			ofOthers = append(ofOthers, batchOfRuns{s, runs})
 		}
-		for _, run := range s.Runs {
-			if !includesRun(plotted, run) {
-				otherRecords = append(otherRecords, records[run.Line])
+	}
+	p.Records = recordsOf(slices.Concat(ofPlotted, ofOthers))
+	return nil
+}
+
+type batchOfRuns struct {
+	session *view.Session
+	runs    []view.Run
+}
+
+// recordsOf reads each batch when its first record is asked for.
+func recordsOf(batches []batchOfRuns) iter.Seq2[*runrecord.Record, error] {
+	return func(yield func(*runrecord.Record, error) bool) {
+		for _, b := range batches {
+			records, err := b.session.FullRecords(b.runs)
+			for _, run := range b.runs {
+				if !yield(records[run.Line], err) || err != nil {
+					return
+				}
 			}
 		}
 	}
-	// An oversized page drops records from the end, so the records of the plotted runs come first.
-	return embedRecords(p, slices.Concat(plottedRecords, otherRecords))
 }
 
 // runsToPlot returns the notable runs, followed by up to maxTypical typical runs, without duplicates.
@@ -109,18 +125,6 @@ func (sr *Report) pageTimelines(s *view.Session, runs []view.Run, records view.R
 		}
 	}
 	return timelines
-}
-
-// embedRecords adds the records to the page as JSON, in the given order.
-func embedRecords(p *Page, records []*runrecord.Record) error {
-	for _, r := range records {
-		encoded, err := json.Marshal(input.WithoutHistograms(r))
-		if err != nil {
-			return fmt.Errorf("record of run %s: %w", r.RunID, err)
-		}
-		p.Records = append(p.Records, Record{Run: r.RunID, JSON: encoded})
-	}
-	return nil
 }
 
 // pageTimeline converts the timeline of a benchmark run to the data that the script of the HTML

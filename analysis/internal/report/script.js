@@ -100,6 +100,7 @@
     row.after(detail);
   };
   const trialTable = trials => {
+    if (!trials) return make('pre', 'This page has no room for these trials. List them with:\nanalysis aggregate SESSION --runs -');
     const inner = make('tbody');
     for (const t of trials) {
       const open = make('button', t.name);

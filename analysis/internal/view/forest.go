@@ -54,12 +54,13 @@ func forestOf(c compare.Comparison, rows []compare.Row) *chart.Forest {
 	plot.Base, plot.Head = c.Names()
 	plot.Notes = slices.Insert(plot.Notes, 0, fmt.Sprintf("Under each case: the median of %s -> that times the ratio, for %s.", plot.Base, plot.Head))
 
-	place := func(r compare.Row) int {
-		return slices.IndexFunc(c.Base.Cells, func(cell bycase.MeasuredCase) bool { return cell.Key == r.Key })
+	place := map[string]int{} // of the first cell with a key, from 1
+	for i := len(c.Base.Cells) - 1; i >= 0; i-- {
+		place[c.Base.Cells[i].Key] = i + 1
 	}
 	metrics := runrecord.Metrics()
 	slices.SortStableFunc(rows, func(a, b compare.Row) int {
-		return cmp.Or(slices.Index(metrics, a.Metric)-slices.Index(metrics, b.Metric), place(a)-place(b))
+		return cmp.Or(slices.Index(metrics, a.Metric)-slices.Index(metrics, b.Metric), place[a.Key]-place[b.Key])
 	})
 	var labels []string
 	byLabel := map[string][]compare.Row{}

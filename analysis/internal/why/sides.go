@@ -64,7 +64,7 @@ func Runs(s *store.Session, say load.Say) (*explain.Explanation, error) {
 	for _, member := range s.Members() {
 		say("%s", load.Describe(member))
 	}
-	records, err := store.NewSessionReader(say).All(s, store.RecordsFile)
+	records, err := store.NewSessionReader(say).Lean(s)
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +80,12 @@ func Two(resultsDir, baseName, headName string, say load.Say) (*explain.Explanat
 	if err != nil {
 		return nil, err
 	}
-	base, head := sides[0], sides[1]
+	return OfSides(resultsDir, sides[0], sides[1], say)
+}
+
+// OfSides is Two for sides that have been read.
+func OfSides(resultsDir string, base, head compare.Side, say load.Say) (*explain.Explanation, error) {
+	baseName, headName := base.Label, head.Label
 	if ranInPairs(base, head) { // a paired comparison is more informative
 		return gate.Explain(base.Session, armOf(base), armOf(head), say)
 	}

@@ -50,10 +50,10 @@ func ShortestNames(names []string) map[string]string {
 			kept, shortest = with, longer
 		}
 	}
-	short := map[string]string{}
+	short, usage := map[string]string{}, usageIn(keys)
 	for i, name := range names {
 		short[name] = shortest[i]
-		if special := specialFactors(keys[i], keys); len(special) > 0 {
+		if special := usage.specialFactors(keys[i]); len(special) > 0 {
 			short[name] = keys[i].Only(append(special, kept...)...).String()
 		}
 	}
@@ -63,19 +63,34 @@ func ShortestNames(names []string) map[string]string {
 // incidentalFactors mostly follow from the rest of a case.
 var incidentalFactors = []string{"load", "acks", "arrival", "awake", "cpus", workload.LoneFactor}
 
-// specialFactors returns those of k that at most half of the keys have, such as publishers, and those whose level k alone has among several.
-func specialFactors(k casekey.Key, all []casekey.Key) (special []string) {
-	for _, t := range withoutDefaults(k).Without(incidentalFactors...) {
-		withFactor, withLevel := 0, 0
-		for _, other := range all {
-			if t.Bare || other.Level(t.Factor) != "" {
-				withFactor++
-			}
-			if slices.Contains(other, t) {
-				withLevel++
+// termUsage counts the keys that have a factor, and those that have it at one level.
+type termUsage struct {
+	keys       int
+	withFactor map[string]int
+	withLevel  map[casekey.Term]int
+}
+
+func usageIn(all []casekey.Key) termUsage {
+	u := termUsage{keys: len(all), withFactor: map[string]int{}, withLevel: map[casekey.Term]int{}}
+	for _, k := range all {
+		for _, factor := range casekey.FactorsOf(k) {
+			if k.Level(factor) != "" {
+				u.withFactor[factor]++
 			}
 		}
-		if 2*withFactor <= len(all) || withLevel == 1 && len(all) > 2 {
+		for i, t := range k {
+			if !slices.Contains(k[:i], t) {
+				u.withLevel[t]++
+			}
+		}
+	}
+	return u
+}
+
+// specialFactors returns those of k that at most half of the keys have, such as publishers, and those whose level k alone has among several.
+func (u termUsage) specialFactors(k casekey.Key) (special []string) {
+	for _, t := range withoutDefaults(k).Without(incidentalFactors...) {
+		if !t.Bare && 2*u.withFactor[t.Factor] <= u.keys || u.withLevel[t] == 1 && u.keys > 2 {
 			special = append(special, t.Factor)
 		}
 	}

@@ -31,6 +31,9 @@ func (n Names) Levels(c *MeasuredCase) casekey.Key {
 
 // Level returns the level of one factor in c, or "" if it has no such factor.
 func (n Names) Level(c *MeasuredCase, factor string) string {
+	if level := casekey.ParseKey(n[c.Key]).Level(factor); level != "" && factor != ArmFactor { // much cheaper than all levels
+		return level
+	}
 	return cmp.Or(n.Levels(c).Level(factor), LevelIfUnset(factor))
 }
 

@@ -395,7 +395,7 @@ func (x *Experiment) withNotes(v verdict.Verdict) TwoArms {
 
 // ReadRecords reads the records of the trials of s. Skipped input is reported through logf.
 func ReadRecords(s *store.Session, logf func(format string, args ...any)) ([]*runrecord.Record, error) {
-	return store.NewSessionReader(logf).All(s, store.RecordsFile)
+	return store.NewSessionReader(logf).Lean(s)
 }
 
 // Percentiles returns those that the limits of the sessions name.

@@ -53,12 +53,29 @@ func mannWhitneyExact(ranks []float64, na, nb int, u float64) tails {
 	if tieTerm(ranks) == 0 {
 		return exactTails(countsOfU(na, nb), int(u))
 	}
-	weights := slices.Sorted(slices.Values(doubled(ranks)))
-	aboveLeast := int(2 * (u + smallestRankSum(na)))
-	for _, w := range weights[:na] {
-		aboveLeast -= w
+	weights := doubled(ranks)
+	if 2*u <= float64(na*nb) {
+		return lowTails(weights, na, int(2*(u+smallestRankSum(na))))
 	}
-	return exactTails(choiceSums(weights, na), aboveLeast)
+	for i := range weights {
+		weights[i] = -weights[i]
+	}
+	mirrored := lowTails(weights, na, -int(2*(u+smallestRankSum(na))))
+	return tails{less: mirrored.greater, greater: mirrored.less}
+}
+
+// lowTails returns the p-values of the sum of n of the weights, which it sorts. The sum must be at most the mean of such sums. Only
+// the choices up to it are counted, which are few if the samples differ.
+func lowTails(weights []int, n, sum int) tails {
+	slices.Sort(weights)
+	choices := 1.0
+	for i, w := range weights[:n] {
+		sum -= w
+		choices = choices * float64(len(weights)-i) / float64(i+1)
+	}
+	counts := choiceSums(weights, n, sum)
+	below := floats.Sum(counts[:sum])
+	return tails{less: min(1, (below+counts[sum])/choices), greater: (choices - below) / choices}
 }
 
 // untiedCounts holds the results of countsOfU, by the smaller and the larger size. A comparison asks for the same ones for every figure.
@@ -70,27 +87,34 @@ func countsOfU(na, nb int) []float64 {
 	sizes := [2]int{min(na, nb), max(na, nb)} // U has the same distribution for both samples, and the smaller is cheaper
 	counts, known := untiedCounts.Load(sizes)
 	if !known {
-		counts = choiceSums(untiedRanks(na+nb), sizes[0])
+		counts = choiceSums(untiedRanks(na+nb), sizes[0], na*nb)
 		untiedCounts.Store(sizes, counts)
 	}
 	return counts.([]float64)
 }
 
-// choiceSums returns a slice whose element s is the number of ways to choose n of the weights so that their sum is s above the least
-// possible one. The weights must be in ascending order. For example, two of the weights 1, 2, 3, 4 give the sums 3, 4, 6 and 7 in one
-// way each, and 5 in two ways, so the result is 1, 1, 2, 1, 1.
-func choiceSums(weights []int, n int) []float64 {
+// choiceSums returns a slice whose element s, up to most, is the number of ways to choose n of the weights so that their sum is s above
+// the least possible one. The weights must be in ascending order. For example, two of the weights 1, 2, 3, 4 give the sums 3, 4, 6 and 7
+// in one way each, and 5 in two ways, so the result is 1, 1, 2, 1, 1.
+func choiceSums(weights []int, n, most int) []float64 {
 	// ways[k] is the result for k of the weights seen so far. A choice that leaves out more than spare of them cannot reach n.
 	ways, spare := make([][]float64, n+1), len(weights)-n
 	ways[0] = []float64{1}
 	for k := 1; k <= n; k++ {
-		ways[k] = make([]float64, 0, cap(ways[k-1])+weights[k-1+spare]-weights[k-1])
+		ways[k] = make([]float64, 0, min(most+1, cap(ways[k-1])+weights[k-1+spare]-weights[k-1]))
+	}
+	sums := make([]int, len(weights)+1) // of the first i weights
+	for i, w := range weights {
+		sums[i+1] = sums[i] + w
 	}
 	for i, w := range weights {
 		for k := min(n, i+1); k >= max(1, i+1-spare); k-- { // downwards, so that each weight is chosen only once
-			without, above := ways[k-1], w-weights[k-1]
-			ways[k] = ways[k][:above+len(without)]
-			floats.Add(ways[k][above:], without)
+			above := w - weights[k-1]
+			toCome := sums[i+1+n-k] - sums[i+1] - (sums[n] - sums[k]) // the least that the other n-k weights will add
+			if useful := min(len(ways[k-1]), most+1-above-toCome); useful > 0 {
+				ways[k] = ways[k][:max(len(ways[k]), above+useful)]
+				floats.Add(ways[k][above:above+useful], ways[k-1][:useful])
+			}
 		}
 	}
 	return ways[n]

@@ -2,6 +2,7 @@ package runrecord
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 
@@ -18,12 +19,9 @@ func (r *Record) Encode() ([]byte, error) {
 
 // Parse decodes one line into a Record. It fails if the line's schema is not Schema.
 func Parse(line []byte) (*Record, error) {
-	if err := CheckSchema(line, Schema); err != nil {
-		return nil, err
-	}
 	var r Record
-	if err := json.Unmarshal(line, &r); err != nil {
-		return nil, err
+	if err := json.Unmarshal(line, &r); err != nil || r.Schema != Schema {
+		return nil, cmp.Or(CheckSchema(line, Schema), err) // another schema would also explain a wrong type
 	}
 	if err := r.Case.CheckFactors(); err != nil {
 		return nil, err

@@ -79,6 +79,21 @@ func (rd *SessionReader) All(s *Session, file string) (records []*runrecord.Reco
 	return records, err
 }
 
+// Lean is like All for RecordsFile, but takes half the memory, for code that judges or explains all trials at once. The records lack
+// their Intervals, and have of Subscribers only what a summary has. They share their equal parts, so they must not be modified in depth.
+func (rd *SessionReader) Lean(s *Session) (records []*runrecord.Record, err error) {
+	c := compactor{texts: map[string]string{}}
+	_, err = rd.read(s, s.RecordsPath(), readLean, func(_ int, r *runrecord.Record) error {
+		c.compact(r)
+		records = append(records, r)
+		return nil
+	})
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return records, err
+}
+
 // FullRecords reads selected records of a session in full, including the large fields that Summaries
 // skips for speed.
 //

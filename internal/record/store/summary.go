@@ -13,41 +13,23 @@ import (
 // Subscribers and Conns (see summary), and so does not detect type errors inside these fields. The maps in Config are shared
 // between records and must not be modified.
 func ReadSummaries(r io.Reader, name string, onRecord func(line int, r *runrecord.Record) error, onBadLine func(*SyntaxError)) error {
-	configs := newConfigCache()
-	parse := func(_ int, line []byte) (*runrecord.Record, error) { return parseSummary(line, configs) }
+	settings := newSettingsCache()
+	parse := func(_ int, line []byte) (*runrecord.Record, error) { return parseSummary(line, settings) }
 	return readLines(r, name, parse, onRecord, onBadLine)
 }
 
-func parseSummary(line []byte, configs *configCache) (*runrecord.Record, error) {
-	s := summary{Config: cachedConfig{cache: configs}}
-	err := json.Unmarshal(line, &s)
-	if err != nil || s.Schema != runrecord.Schema {
-		// Prefer the schema error: a different schema would also explain any type error.
-		if schemaErr := runrecord.CheckSchema(line, runrecord.Schema); schemaErr != nil {
-			return nil, schemaErr
-		}
-		return nil, err
-	}
-	if err := s.Case.CheckFactors(); err != nil {
-		return nil, err
-	}
-	s.Case.Case = s.Case.Restored()
-	s.Record.Config, s.Record.Subscribers = s.Config.value, s.Subscribers
-	return &s.Record, nil
+func parseSummary(line []byte, settings *settingsCache) (*runrecord.Record, error) {
+	var s summary
+	return s.decode(line, &s, settings)
 }
 
-// summary decodes a Record without its large fields. The outer fields shadow the Record fields that have the same JSON
-// names.
+// summary decodes a Record without any of its large fields.
 type summary struct {
-	runrecord.Record
-	Subscribers groupsOnly `json:"subscribers"`
-	Intervals   skipped    `json:"intervals"`
-	Conns       skipped    `json:"conns"`
-	Checkpoints skipped    `json:"checkpoints"`
-	Wakeups     skipped    `json:"wakeups"`
-	Stages      skipped    `json:"stages"`
-
-	Config cachedConfig `json:"config"`
+	lean
+	Conns       skipped `json:"conns"`
+	Checkpoints skipped `json:"checkpoints"`
+	Wakeups     skipped `json:"wakeups"`
+	Stages      skipped `json:"stages"`
 }
 
 // skipped accepts any JSON value and stores nothing.
@@ -90,44 +72,61 @@ func SummaryOf(r *runrecord.Record) *runrecord.Record {
 	return &s
 }
 
-// cachedConfig decodes each distinct Config only once. A file contains only a few distinct configs, but their repetitions
+// cachedConfig decodes each distinct map of settings only once. A file contains only a few of them, but their repetitions
 // make up a fifth of its text.
 type cachedConfig struct {
-	value runrecord.Config
-	cache *configCache
+	runrecord.Config
+	Broker    cachedSettings `json:"broker"`
+	Client    cachedSettings `json:"client"`
+	Transport cachedSettings `json:"transport"`
+	System    cachedSettings `json:"system"`
 }
 
-func (c *cachedConfig) UnmarshalJSON(text []byte) (err error) {
+func (c *cachedConfig) config() runrecord.Config {
+	config := c.Config
+	config.Broker, config.Client, config.Transport, config.System = c.Broker.value, c.Client.value, c.Transport.value, c.System.value
+	return config
+}
+
+type cachedSettings struct {
+	value map[string]runrecord.Setting
+	cache *settingsCache
+}
+
+func (c *cachedSettings) UnmarshalJSON(text []byte) (err error) {
 	c.value, err = c.cache.decode(text)
 	return err
 }
 
-// maxCachedConfigs limits the size of a configCache. Further configs are decoded every time.
-const maxCachedConfigs = 512
+// maxCachedSettings limits the size of a settingsCache. Further maps are decoded every time.
+const maxCachedSettings = 2048
 
-// configCache maps JSON text to the decoded Config. It is safe for concurrent use.
-type configCache struct {
+// settingsCache maps JSON text to the decoded settings. It is safe for concurrent use.
+type settingsCache struct {
 	mu     sync.RWMutex
-	byText map[string]runrecord.Config
+	byText map[string]map[string]runrecord.Setting
 }
 
-func newConfigCache() *configCache { return &configCache{byText: map[string]runrecord.Config{}} }
+func newSettingsCache() *settingsCache {
+	return &settingsCache{byText: map[string]map[string]runrecord.Setting{}}
+}
 
-// decode returns the Config that text encodes. Callers that pass equal texts may share its maps.
-func (c *configCache) decode(text []byte) (runrecord.Config, error) {
+// decode returns the settings that text encodes. Callers that pass equal texts may share them.
+func (c *settingsCache) decode(text []byte) (map[string]runrecord.Setting, error) {
 	c.mu.RLock()
-	config, ok := c.byText[string(text)]
+	known, ok := c.byText[string(text)]
 	c.mu.RUnlock()
 	if ok {
-		return config, nil
+		return known, nil
 	}
-	if err := json.Unmarshal(text, &config); err != nil {
-		return runrecord.Config{}, err
+	var settings map[string]runrecord.Setting
+	if err := json.Unmarshal(text, &settings); err != nil {
+		return nil, err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.byText) < maxCachedConfigs {
-		c.byText[string(text)] = config
+	if len(c.byText) < maxCachedSettings {
+		c.byText[string(text)] = settings
 	}
-	return config, nil
+	return settings, nil
 }

@@ -36,6 +36,7 @@ type batch struct {
 	tailStart   int    // the index of tail in buf
 	count       int    // number of payloads
 	payloadSize int    // total payload bytes, excluding the length prefixes
+	places      int    // that it takes in a queue; see request_join.go
 
 	// Set by seal.
 	frame      []byte // complete event frame (header, optional offset, tail); a slice of buf
@@ -60,6 +61,7 @@ type inFlightPublish struct {
 	// It then waits in the publish queue of its stream, called a lane.
 	cost  int64             // what executing the batch takes of its tenant's turn; see bytesPerTurn
 	slot  slotState         // whether the batch holds a slot in the publish queue
+	slots int               // how many it holds
 	link  chain.Link[batch] // entry in the lane
 	waits *admissionWait    // set if the publisher had to wait for a slot
 
@@ -167,7 +169,7 @@ func (p *batchPool) get(n int) *batch {
 	if b == nil {
 		b = &batch{pool: p, buf: make([]byte, size)}
 	}
-	b.traces = b.traces[:0]
+	b.places, b.traces = 1, b.traces[:0]
 	b.refs.Store(1)
 	return b
 }

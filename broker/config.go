@@ -84,7 +84,7 @@ type Config struct {
 	// Subscriptions: checkpoints 5 and 6.
 
 	// SubscriberQueueCapacity limits the queue of each subscription, in batches, of which joined
-	// publishes are one (checkpoint 5). If zero, 512.
+	// publishes are one unless the broker is lossless (checkpoint 5). If zero, 512.
 	SubscriberQueueCapacity int
 	// SubscriberQueueMaxBytes limits the subscriber queue in bytes of event frames. A larger batch
 	// is admitted when the queue is empty. If zero, 64 MiB.

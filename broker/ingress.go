@@ -189,7 +189,7 @@ func (in *ingress) accept(b *batch, l *lane) (inline bool) {
 	q := l.queue
 	switch {
 	case !q.executesNow(l): // the publish must queue
-		q.takeSlot(l.tenant, b)
+		q.takeSlots(l, b)
 	case q.shard != nil: // the idle shard takes the publish next, so no slot is needed
 		p.slot = slotDirect
 		q.direct++

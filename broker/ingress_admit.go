@@ -65,7 +65,7 @@ func (in *ingress) acquireSlot(a *admissionWait) {
 	b, l := a.batch, a.lane // saved first, because admit clears them
 	q := l.queue
 	if q.hasSlotFor(l.tenant) {
-		q.takeSlot(l.tenant, b)
+		q.takeSlots(l, b)
 		in.admit(a)
 	} else {
 		b.ingress.waits = a
@@ -122,7 +122,7 @@ func (in *ingress) grantSlotsOf(q *workQueue, t *tenantLanes) {
 	for t.slotLine.Len() > 0 && q.hasSlotFor(t) {
 		a := t.slotLine.First()
 		q.leaveSlotLine(a)
-		q.takeSlot(t, a.batch)
+		q.takeSlots(a.lane, a.batch)
 		a.batch.ingress.waits = nil
 		in.admit(a)
 	}

@@ -272,9 +272,22 @@ func (p *slotPool) hasSlotFor(t *tenantLanes) bool {
 	return t.slots < p.slotsPerTenant || p.lent < p.lendable
 }
 
-// takeSlot gives a batch of the tenant its place in the queue. The caller has checked that there is one.
-func (p *slotPool) takeSlot(t *tenantLanes, b *batch) {
-	b.ingress.slot = slotHeld
+// takeSlots gives a batch its place in the queue. The caller has checked that there is a slot. Behind a publish that is parked,
+// a batch takes a slot for each of its places, as far as there are any, so that no more messages wait for a slow
+// subscriber. Otherwise it waits only for a processor, and for no longer than any other batch.
+func (p *slotPool) takeSlots(l *lane, b *batch) {
+	wanted := 1
+	if l.state == laneParked {
+		wanted = b.places
+	}
+	b.ingress.slot, b.ingress.slots = slotHeld, 0
+	for ; b.ingress.slots < wanted && p.hasSlotFor(l.tenant); b.ingress.slots++ {
+		p.takeSlot(l.tenant)
+	}
+}
+
+// takeSlot takes a slot of the tenant. The caller has checked that there is one.
+func (p *slotPool) takeSlot(t *tenantLanes) {
 	if t.slots >= p.slotsPerTenant { // the reserved slots are all in use, so borrow one
 		p.lent++
 	}
@@ -425,7 +438,9 @@ func (in *ingress) takeNext(q *workQueue) (*lane, *batch) {
 	}
 	switch b.ingress.slot {
 	case slotHeld:
-		q.freeSlot(l.tenant)
+		for range b.ingress.slots {
+			q.freeSlot(l.tenant)
+		}
 		in.grantSlots(q, l.tenant)
 	case slotDirect:
 		q.direct--

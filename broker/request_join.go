@@ -11,6 +11,14 @@ import (
 // become one batch: a client joins those that wait in its queue (wire.PublishJoined), and the broker those of one read. Nothing
 // waits for company. A joined batch takes one place in a queue, like any other. Joining lets a burst arrive many times faster, so a
 // queue that counted each of its publishes would drop what a subscriber reads a moment later.
+//
+// A lossless broker does count each publish, because there a full queue only holds the publisher back. Its messages then collect
+// in QUIC's buffer, from which they are read and acknowledged in large pieces, and that takes less CPU time.
+
+// lossless reports whether every checkpoint waits if it is full.
+func (c *Config) lossless() bool {
+	return c.PubIngressWait && c.SubscriberQueuePolicy == PolicyBlock && c.SubscriberLaneQueuePolicy == PolicyBlock
+}
 
 // joinLimits returns the limits of a joined batch. They are those of a frame that a subscription could have joined, and keep
 // the batch small against every limit that it must pass.
@@ -76,6 +84,9 @@ func (s *clientStream) joinBuffered(b *batch) *batch {
 		copy(b.body(size)[oldSize:], tail[countBytes:])
 		publishes := s.publishesIn(count)
 		broker.traceRead(b, tail, publishes)
+		if broker.cfg.lossless() {
+			b.places += publishes
+		}
 		b.setTail(size, size-namesLen, b.count+count, b.payloadSize+payloadBytes)
 		binary.BigEndian.PutUint32(b.tail, uint32(b.count))
 		s.countRead(ackRequest{}, publishes, count)
@@ -97,7 +108,7 @@ func (b *batch) withRoom(n int) *batch {
 	larger := b.pool.get(n)
 	size := copy(larger.body(n), b.body(int(b.bodyBytes())))
 	larger.setTail(size, len(b.tail), b.count, b.payloadSize)
-	larger.traces = append(larger.traces, b.traces...)
+	larger.places, larger.traces = b.places, append(larger.traces, b.traces...)
 	b.release()
 	return larger
 }

@@ -48,6 +48,9 @@ func (s *clientStream) publishBinary(h wire.Header) error {
 		return nil
 	}
 	b.setTail(len(body), len(head.Tail), head.Count, head.PayloadBytes)
+	if s.conn.broker.cfg.lossless() {
+		b.places = publishes
+	}
 	s.conn.broker.traceRead(b, b.tail, publishes)
 	if !head.Acked {
 		b = s.joinBuffered(b)

@@ -18,7 +18,7 @@ import (
 // to the memory budget that all subscriptions share; see subscription.offer.
 type queue struct {
 	// Immutable.
-	capacity int   // maximum number of batches in items
+	capacity int   // maximum number of places
 	maxBytes int64 // maximum total frame size of items
 	policy   Policy
 
@@ -27,6 +27,7 @@ type queue struct {
 	untaken uint64             // messages that the subscription's cursor has yet to take, from the ring or from items
 	items   fifo.Queue[*batch] // batches published since the subscription began
 	bytes   int64              // total frame size of items
+	places  int                // that the batches in items take
 	msgs    uint64             // messages in replay, untaken, items and blocked, each once
 
 	// blocked is the batch that is waiting for room under PolicyBlock, or nil. There is at most
@@ -42,16 +43,16 @@ type queue struct {
 	admitted   uint64        // messages that entered replay, untaken or items
 	dropped    uint64        // messages that the policy dropped
 	blockedFor time.Duration // total of the waits that have ended
-	highItems  int           // high-water mark of items.Len()
+	highItems  int           // high-water mark of places
 	highBytes  int64         // high-water mark of bytes
 }
 
 // hasRoom reports whether the queue's limits admit b. Any batch fits when the queue is empty.
 func (q *queue) hasRoom(b *batch) bool {
-	return q.bytes == 0 || q.hasPlace() && q.bytes+b.frameBytes() <= q.maxBytes
+	return q.bytes == 0 || q.hasPlaces(b) && q.bytes+b.frameBytes() <= q.maxBytes
 }
 
-func (q *queue) hasPlace() bool { return q.items.Len() < q.capacity }
+func (q *queue) hasPlaces(b *batch) bool { return q.places+b.places <= q.capacity }
 
 // empty reports whether no message waits here, not even in a blocked batch.
 func (q *queue) empty() bool {
@@ -69,7 +70,8 @@ func (q *queue) push(b *batch) {
 func (q *queue) keep(b *batch) {
 	q.items.Push(b)
 	q.bytes += b.frameBytes()
-	q.highItems = max(q.highItems, q.items.Len())
+	q.places += b.places
+	q.highItems = max(q.highItems, q.places)
 	q.highBytes = max(q.highBytes, q.bytes)
 }
 
@@ -98,6 +100,7 @@ func (q *queue) removed(b *batch) *batch {
 // unkept is removed for a batch whose messages stay untaken.
 func (q *queue) unkept(b *batch) *batch {
 	q.bytes -= b.frameBytes()
+	q.places -= b.places
 	return b
 }
 
@@ -300,7 +303,7 @@ func (s *subscription) countDrop(dropped, newBatch *batch) {
 	case s.queue.hasRoom(newBatch):
 		cause = dropTotalBytes
 		s.stream.tenant.budgetDrops.Add(n)
-	case !s.queue.hasPlace():
+	case !s.queue.hasPlaces(newBatch):
 		cause = dropQueueCapacity
 	}
 	s.reportDrop(cause, queued{batch: dropped})

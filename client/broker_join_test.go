@@ -101,25 +101,29 @@ func TestBurstsOfSingleMessages(t *testing.T) {
 	}
 }
 
-// Behind a subscriber that does not read, the broker's queues hold as many batches as their settings say, and joined publishes
-// are one batch.
-func TestJoinedPublishesTakeOnePlaceInTheBroker(t *testing.T) {
-	const capacity, slots, mostJoined = 20, 10, 64
-	cfg := broker.Config{
-		PubIngressWait: true, SubscriberQueuePolicy: broker.PolicyBlock, SubscriberLaneQueuePolicy: broker.PolicyBlock,
-		SubscriberQueueCapacity: capacity, SubscriberLaneQueueDepth: 1, PubQueueDepth: slots, PubWorkers: 1,
-	}
+// Behind a subscriber that does not read, the broker's queues hold as many batches as their settings say. Joined publishes are one
+// batch, except in a lossless broker.
+func TestPlacesOfJoinedPublishesInTheBroker(t *testing.T) {
+	const mostJoined = 64
 	change := func(c *Config) {
 		c.SubQueuePolicy = PolicyBlock
 		c.Transport.StreamRecvWindow, c.Transport.ConnRecvWindow = 8<<10, 64<<10
 	}
+	type span struct{ least, most uint64 } // messages
 	for _, tt := range []struct {
-		batch       int
-		least, most uint64 // messages in a place, on average
+		lossless               bool
+		batch, slots, capacity int
+		at4, at5               span // the publish that checkpoint 5 blocks counts there
 	}{
-		{1, mostJoined / 2, mostJoined},
-		{40, 40, 40},
+		{false, 1, 10, 20, span{10 * mostJoined / 2, 10 * mostJoined}, span{21 * mostJoined / 2, 21 * mostJoined}},
+		{false, 40, 10, 20, span{10 * 40, 10 * 40}, span{21 * 40, 21 * 40}},
+		{true, 1, 100, 200, span{100, 100 + mostJoined}, span{201, 200 + mostJoined}},
+		{true, 40, 10, 20, span{10 * 40, 10 * 40}, span{21 * 40, 21 * 40}},
 	} {
+		cfg := broker.Config{
+			PubIngressWait: tt.lossless, SubscriberQueuePolicy: broker.PolicyBlock, SubscriberLaneQueuePolicy: broker.PolicyBlock,
+			SubscriberQueueCapacity: tt.capacity, SubscriberLaneQueueDepth: 1, PubQueueDepth: tt.slots, PubWorkers: 1,
+		}
 		brokered(t, 10*time.Millisecond, cfg, change, func(t *testing.T, b *broker.Broker, c *Client) {
 			ctx := within(t, time.Minute)
 			s, p := subscribe(t, c), must(c.NewPublisher(ctx))
@@ -134,8 +138,7 @@ func TestJoinedPublishesTakeOnePlaceInTheBroker(t *testing.T) {
 			pass(time.Second)
 			st := b.Stats()
 			at5, at4 := st.Subscriptions[0].Queued, st.Flow.AcceptedMsgs-st.Subscriptions[0].Published
-			const with5 = capacity + 1 // the publish that checkpoint 5 blocks counts there
-			if at5 < with5*tt.least || at5 > with5*tt.most || at4 < slots*tt.least || at4 > slots*tt.most {
+			if at5 < tt.at5.least || at5 > tt.at5.most || at4 < tt.at4.least || at4 > tt.at4.most {
 				t.Errorf("checkpoint 4 holds %d messages and checkpoint 5 %d, want %+v", at4, at5, tt)
 			}
 		})

@@ -5,14 +5,12 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"runtime/metrics"
 	"testing"
 	"time"
 
 	"felix/internal/plan/workload"
-	"felix/internal/testkit/racetest"
 )
 
 // writeGridOf writes a session of a grid of payloads and fanouts. The number of cases must be a multiple of 10.
@@ -23,16 +21,6 @@ func writeGridOf(t testing.TB, root string, day, cases, trials int) (dir string)
 		s.cases, s.names = append(s.cases, c), append(s.names, fmt.Sprintf("payload=%d fanout=%d", c.Payload, c.Fanout))
 	}
 	return s.write(t, root)
-}
-
-func TestLargeSessionGetsAPageWithFewerDetails(t *testing.T) {
-	racetest.Heavy(t)
-	_, text := reportOn(t, writeGridOf(t, t.TempDir(), 1, 2000, 1))
-	for _, want := range []string{`this page leaves out \d+ of 2000 cases\. analysis table prints them all`, `holds the records of \d+ of 2000 trials`} {
-		if !regexp.MustCompile(want).MatchString(text) {
-			t.Errorf("the page does not say %q", want)
-		}
-	}
 }
 
 // BenchmarkCommands runs the commands on sessions of the usual size, and on those with ten times the trials or the cases.

@@ -241,7 +241,8 @@ func (m *DurationModel) publishSeconds(c *workload.PlannedCase) float64 {
 	case duration > 0:
 		return duration.Seconds()
 	case c.Case.MeasuresThroughput():
-		return min(max(m.throughputMessages(c)/rate, runsize.MinThroughputTime.Seconds()), runsize.MaxAutoTime.Seconds())
+		sizing := m.sizing(c)
+		return min(max(throughputMessages(c, sizing)/rate, sizing.MinTime().Seconds()), runsize.MaxAutoTime.Seconds())
 	default: // a latency trial of automatic length
 		autoSeconds := min(float64(runsize.AutoLatencyTotal(&c.Case, c.Sizes.MaxDeliveries))/rate, runsize.AutoLatencyMeasureTime.Seconds())
 		return max(autoSeconds, runsize.MinLatencyMessages/rate)
@@ -256,25 +257,29 @@ func rampSeconds(c *workload.PlannedCase) float64 {
 	return min(seconds, cmp.Or(c.Case.Due(c.Sizes.Total).Seconds(), seconds), cmp.Or(c.Sizes.Duration.Seconds(), seconds))
 }
 
+// sizing returns the rule of size for a throughput trial of automatic length.
+func (m *DurationModel) sizing(c *workload.PlannedCase) runsize.Sizing {
+	connWindow, streamWindow := m.receiveWindows(c)
+	return runsize.Sizing{
+		WindowBytes:     runsize.Window(connWindow, streamWindow, c.Case.QUICStreamsPerConn()),
+		ConnWindowBytes: connWindow,
+		Saturating:      c.Case.Load == workload.LoadSaturate || runsize.FloodLead(&c.Case) > 0,
+	}.For(&c.Case)
+}
+
 // throughputMessages estimates how many messages a throughput trial of automatic length publishes.
-// Such a trial runs until it has sent far more than buffers can hold, or reaches its delivery limit.
-func (m *DurationModel) throughputMessages(c *workload.PlannedCase) float64 {
-	floodLead := runsize.FloodLead(&c.Case)
-	sizing := runsize.Sizing{
-		WindowBytes:  m.sendWindowBytes(c),
-		MessageBytes: c.Case.MessageBytes(),
-		Saturating:   c.Case.Load == workload.LoadSaturate || floodLead > 0,
-	}
+// Such a trial runs until it has sent far more than buffers have held, or reaches its delivery limit.
+func throughputMessages(c *workload.PlannedCase, sizing runsize.Sizing) float64 {
 	// The lag of the slowest subscriber may be at most MaxBacklogShare of the run. With a share of
 	// a quarter, the assumed lag of 8 MiB calls for a run of 32 MiB.
-	assumedBacklog := int64(8 << 20)
-	if !c.Case.OrderPromised() { // round robin fills the window of every QUIC stream
-		assumedBacklog = sizing.WindowBytes
+	assumedBacklog, share := int64(8<<20), runsize.MaxBacklogShare
+	switch {
+	case sizing.Saturating: // an automatic lead is a few batches, or a small part of MinThroughputTime
+		assumedBacklog = max(int64(c.Case.Lead), int64(runsize.FloodLead(&c.Case)), int64(4*c.Case.Batch*sizing.MessageBytes))
+	case !c.Case.OrderPromised() && c.Case.AllStreams() == 1: // round robin to one stream fills the window of every QUIC stream
+		assumedBacklog, share = sizing.WindowBytes, runsize.MaxLongShare
 	}
-	if sizing.Saturating { // an automatic lead is a few batches, or a small part of MinThroughputTime
-		assumedBacklog = max(int64(c.Case.Lead), int64(floodLead), int64(4*c.Case.Batch*sizing.MessageBytes))
-	}
-	bytesToOutweighBacklog := float64(assumedBacklog) / runsize.MaxBacklogShare
+	bytesToOutweighBacklog := float64(assumedBacklog) / share
 
 	neededBytes := max(float64(sizing.NeedBytes()), bytesToOutweighBacklog)
 	neededMessages := neededBytes / float64(sizing.MessageBytes)
@@ -283,13 +288,6 @@ func (m *DurationModel) throughputMessages(c *workload.PlannedCase) float64 {
 	}
 	allowedMessages := float64(c.Sizes.MaxDeliveries) / float64(max(1, c.Case.Fanout))
 	return min(neededMessages, allowedMessages)
-}
-
-// sendWindowBytes estimates how far QUIC flow control lets the publishers send ahead of the
-// subscribers.
-func (m *DurationModel) sendWindowBytes(c *workload.PlannedCase) int64 {
-	connWindow, streamWindow := m.receiveWindows(c)
-	return runsize.Window(connWindow, streamWindow, c.Case.QUICStreamsPerConn())
 }
 
 // receiveWindows returns the flow-control windows of one connection and one QUIC stream, in bytes.

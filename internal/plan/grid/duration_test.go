@@ -19,8 +19,8 @@ func TestEstimateFollowsTheSizeRule(t *testing.T) {
 		low, high time.Duration
 	}{
 		{"measured: 1.5 to 9 s", "base: {payload: 256}", 1200 * time.Millisecond, 9 * time.Second},
-		{"measured: 200 to 260 MB/s, at least 2 s", "base: {payload: 4096, batch: 64}", 2500 * time.Millisecond, 5 * time.Second},
-		{"measured: 28 MB/s published", "base: {payload: 4096, batch: 64, fanout: 10}", 9 * time.Second, 13 * time.Second},
+		{"measured: 200 to 260 MB/s, at least 0.6 s", "base: {payload: 4096, batch: 64}", time.Second, 2 * time.Second},
+		{"measured: 28 MB/s published", "base: {payload: 4096, batch: 64, fanout: 10}", 2500 * time.Millisecond, 4 * time.Second},
 		{"a total ends it before", "{base: {payload: 4096, batch: 64, fanout: 10}, sizes: {total: 1000, warmup: 0}}", 400 * time.Millisecond, time.Second},
 		{"and so does a time", "{base: {batch: 64}, sizes: {duration: 20s}}", 20 * time.Second, 22 * time.Second},
 		{"an open loop takes as long as its rate says", "{base: {rate: 1000}, sizes: {total: 5000}}", 5 * time.Second, 7 * time.Second},
@@ -34,7 +34,6 @@ func TestEstimateFollowsTheSizeRule(t *testing.T) {
 	few := trial(ten + "}")
 	for _, longer := range []string{
 		ten + ", pub_conns: 4, pub_streams_per_conn: 2, sharding: rr}",                                     // W is 128 MiB
-		ten + ", pub_conns: 4, pub_streams_per_conn: 2, streams: 8}",                                       // 8 QUIC streams in use
 		ten + ", pub_conns: 2, pub_streams_per_conn: 1, sharding: rr, profile: high_memory}",               // 2 x 64 MiB
 		ten + ", transport.stream_recv_window: 128MiB, transport.conn_recv_window: 128MiB, sub_conns: 10}", // 128 MiB
 		"{sizes: {send_window: 512MiB}, base: {payload: 4096, batch: 64, fanout: 10}}",                     // 128 MiB
@@ -43,8 +42,8 @@ func TestEstimateFollowsTheSizeRule(t *testing.T) {
 			t.Errorf("%s takes %v, want about twice the %v of one QUIC stream: the window is twice 64 MiB", longer, got, few)
 		}
 	}
-	if got := trial(ten + ", pub_conns: 4, pub_streams_per_conn: 2}"); got > few+time.Second {
-		t.Errorf("one logical stream on one of eight QUIC streams takes %v, want about %v", got, few)
+	if got := trial(ten + ", pub_conns: 4, pub_streams_per_conn: 2, streams: 8}"); got > few+time.Second {
+		t.Errorf("eight streams that keep their order take %v, want about %v: they do not fill their windows", got, few)
 	}
 }
 

@@ -18,8 +18,8 @@ func Undersized(c *workload.PlannedCase) (why string, certain bool) {
 		return "", false
 	}
 	sizing := runsize.Sizing{
-		MessageBytes: c.Case.MessageBytes(), MaxDeliveries: cmp.Or(z.MaxDeliveries, workload.DefaultMaxDeliveries),
-		Saturating: c.Case.Load == workload.LoadSaturate, Given: true,
+		MaxDeliveries: cmp.Or(z.MaxDeliveries, workload.DefaultMaxDeliveries),
+		Saturating:    c.Case.Load == workload.LoadSaturate, Given: true,
 	}.For(&c.Case)
 	batch := int64(c.Case.Batch * c.Case.AllPublishers())
 	messages := z.Total + batch - 1 // each publisher may complete its last batch
@@ -31,10 +31,10 @@ func Undersized(c *workload.PlannedCase) (why string, certain bool) {
 	}
 	total := float64(z.Total)
 	switch {
-	case fails(runsize.MinThroughputTime):
+	case fails(sizing.MinTime()):
 		return fmt.Sprintf("total %d is undersized: its %s fit into buffers", z.Total, workload.MB(z.Total*int64(sizing.MessageBytes))), true
 	case fails(seconds(total / messagesPerSec(&c.Case))):
-		return fmt.Sprintf("total %d is undersized above %s msg/s", z.Total, phrase.Thousands(total/runsize.MinThroughputTime.Seconds())), false
+		return fmt.Sprintf("total %d is undersized above %s msg/s", z.Total, phrase.Thousands(total/sizing.MinTime().Seconds())), false
 	}
 	return "", false
 }
@@ -42,7 +42,8 @@ func Undersized(c *workload.PlannedCase) (why string, certain bool) {
 // TooBrief says why the duration of a case is likely too short for a valid rate, or returns "". It is not for trials in slices.
 func TooBrief(c *workload.PlannedCase) string {
 	z := &c.Sizes
-	if z.Duration == 0 || z.Duration >= runsize.MinThroughputTime || !mustBeSized(c) {
+	least := runsize.Sizing{Saturating: c.Case.Load == workload.LoadSaturate}.For(&c.Case).MinTime()
+	if z.Duration == 0 || z.Duration >= least || !mustBeSized(c) {
 		return ""
 	}
 	neededPerSec := float64(runsize.LeastGivenBytes) / z.Duration.Seconds()

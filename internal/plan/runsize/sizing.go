@@ -12,9 +12,9 @@ import (
 // The transport lets publishers get ahead of the subscribers by a limited number of bytes, the send
 // window. A run that fits into the window only shows how fast buffers fill. Such runs once gave
 // rates that were 5 to 60 times too high. So a run must meet three conditions:
-//   - It lasts at least MinThroughputTime.
-//   - It publishes several send windows of data; see NeedBytes.
-//   - Its subscribers keep up; see BacklogProblem.
+//   - It lasts at least MinTime.
+//   - It goes past the send window, unless that takes millions of deliveries; see NeedBytes.
+//   - It outweighs the backlog that it has really had; see BacklogProblem.
 //
 // A saturating load cannot fill the window, because its lead bounds the backlog. It needs no number of bytes.
 //
@@ -23,7 +23,9 @@ import (
 // MayStop tells a run in progress when to stop, and Grade judges a finished run.
 type Sizing struct {
 	WindowBytes     int64 // the send window of all publishers together
+	ConnWindowBytes int64 // that of one connection
 	MessageBytes    int
+	Fanout          int
 	MaxDeliveries   int64 // the run stops at this many deliveries even if it is too small; 0 = no limit
 	UnlimitedQueues bool  // the server may queue any number of messages for slow subscribers
 	Saturating      bool  // a lead bounds the backlog, or the rate is that of the acks
@@ -33,6 +35,7 @@ type Sizing struct {
 
 // For returns s as it holds for c. Publishers without subscribers are bounded by their acks, if they get any.
 func (s Sizing) For(c *workload.Case) Sizing {
+	s.MessageBytes, s.Fanout = c.MessageBytes(), c.Fanout
 	if workload.Has(c, workload.NoDeliveries) {
 		s.Alone, s.Saturating = true, !c.OnlyWrites()
 	}
@@ -42,15 +45,17 @@ func (s Sizing) For(c *workload.Case) Sizing {
 // Limits of a throughput run.
 const (
 	MinThroughputTime = 2 * time.Second
-	MaxSaturateTime   = 30 * time.Second // of a saturating load of automatic length that cannot become valid
-	MaxAutoTime       = 5 * time.Minute  // of any load of automatic length
-	DefaultSendWindow = 64 << 20         // bytes; smaller windows are rounded up to this size
-	MaxBacklogShare   = 0.25             // maximum backlog, as a fraction of the published bytes
+	MinFloodTime      = 600 * time.Millisecond // replaces it where the backlog shows what the buffers add, and no lead has to settle
+	MaxSaturateTime   = 30 * time.Second       // of a saturating load of automatic length that cannot become valid
+	MaxAutoTime       = 5 * time.Minute        // of any load of automatic length
+	DefaultSendWindow = 64 << 20               // bytes; smaller windows are rounded up to this size
+	MaxBacklogShare   = 0.25                   // maximum backlog, as a fraction of the published bytes
+	MaxLongShare      = 0.5                    // likewise for a flood that has long run with it; see allowedBacklog
 )
 
-// The send windows that a run must publish.
+// Sizes of a run, in the send windows of all publishers.
 const (
-	autoWindows  = 4
+	ampleWindows = 4 // buffers do not explain the rate of such a run, so a large backlog is the server's
 	givenWindows = 3
 )
 
@@ -65,18 +70,27 @@ type RunProgress struct {
 	Backlog     int64 // current backlog, in bytes
 	Deliveries  int64 // published messages x subscribers
 	Elapsed     time.Duration
+	Level       bool // the backlog has long stopped growing, while the publishers went on
 }
 
 // MayStop reports whether a run of automatic length may stop: it meets all three conditions, is at
 // its cap, or would gain nothing from running longer.
 func (s Sizing) MayStop(r RunProgress) bool {
 	switch {
-	case r.Elapsed < MinThroughputTime:
+	case r.Elapsed < s.MinTime():
 		return false
 	case s.AtCap(r) || s.backlogKeepsGrowing(r):
 		return true
 	}
 	return r.RunBytes >= s.NeedBytes() && s.BacklogProblem(r) == ""
+}
+
+// MinTime returns how long a run must last.
+func (s Sizing) MinTime() time.Duration {
+	if s.Saturating || s.Alone {
+		return MinThroughputTime
+	}
+	return MinFloodTime
 }
 
 // AtCap reports whether a run may go no further, however small it is.
@@ -93,18 +107,29 @@ func (s Sizing) ReachedMaxDeliveries(r RunProgress) bool {
 // with the run. This can only happen with unlimited queues, or within a large lead.
 func (s Sizing) backlogKeepsGrowing(r RunProgress) bool {
 	if s.Saturating { // its backlog is bounded, but a lead that is far too large would take very long to outweigh
-		allowedAtCap := r.allowedBacklog() * MaxAutoTime.Seconds() / r.Elapsed.Seconds()
+		allowedAtCap := s.allowedBacklog(r) * MaxAutoTime.Seconds() / r.Elapsed.Seconds()
 		return r.Elapsed >= MaxSaturateTime && float64(r.PeakBacklog) > allowedAtCap
 	}
 	const graceFactor = 4 // subscribers get this many times the minimum run length to catch up
-	large := r.RunBytes >= graceFactor*s.NeedBytes() || r.Deliveries >= workload.DefaultMaxDeliveries
+	large := r.RunBytes >= graceFactor*s.ampleBytes() || r.Deliveries >= workload.DefaultMaxDeliveries
 	graceOver := r.Elapsed >= graceFactor*MinThroughputTime && large
-	stillBehind := float64(r.Backlog) > r.allowedBacklog()
+	stillBehind := float64(r.Backlog) > s.allowedBacklog(r)
 	return s.UnlimitedQueues && graceOver && stillBehind
 }
 
 // allowedBacklog returns the largest acceptable backlog for a run of this size, in bytes.
-func (r RunProgress) allowedBacklog() float64 { return MaxBacklogShare * float64(r.RunBytes) }
+//
+// A flood that has filled large buffers, and has then carried as much again through them, has seen the sustained rate. So has one
+// whose tiny messages have not filled them within ten million deliveries. To outweigh such a backlog four times takes half a minute
+// with ten subscribers, and gives the same rate.
+func (s Sizing) allowedBacklog(r RunProgress) float64 {
+	const manyDeliveries = 10_000_000
+	long := r.Level && r.RunBytes >= LeastGivenBytes || r.Deliveries >= manyDeliveries && r.Elapsed >= MinThroughputTime
+	if long && !s.Saturating && !s.UnlimitedQueues {
+		return MaxLongShare * float64(r.RunBytes)
+	}
+	return MaxBacklogShare * float64(r.RunBytes)
+}
 
 // Grade tells whether a run was long enough.
 type Grade string
@@ -119,49 +144,51 @@ const (
 
 // Grade returns the grade of a finished run. For an invalid run it also returns the reason.
 func (s Sizing) Grade(r RunProgress) (grade Grade, reason string) {
-	longEnough := r.Elapsed >= MinThroughputTime
+	longEnough := r.Elapsed >= s.MinTime()
 	largeEnough := r.RunBytes >= s.NeedBytes()
 	stoppedByCap := longEnough && s.AtCap(r)
+	problem := s.BacklogProblem(r)
+	ample := r.Elapsed >= MinThroughputTime && (r.RunBytes >= s.ampleBytes() || r.Deliveries >= workload.DefaultMaxDeliveries)
 
-	hasGivenSize := s.Given && r.RunBytes >= s.bytesOf(givenWindows)
-	if hasGivenSize && s.BacklogProblem(r) == "" {
+	switch {
+	case problem == "" && (largeEnough && longEnough || s.Given && r.RunBytes >= s.bytesOf(givenWindows)):
 		return GradeSized, ""
-	}
-	if hasGivenSize && !(largeEnough && longEnough) && !stoppedByCap { // too short to blame the server for the backlog
-		return GradeUndersized, fmt.Sprintf("undersized: %s published, of which up to %s waited in buffers, want at most 25 %%",
-			workload.MB(r.RunBytes), workload.MB(r.PeakBacklog))
-	}
-	gaveUp := !s.Given && longEnough && s.UnlimitedQueues && r.Deliveries >= workload.DefaultMaxDeliveries && s.BacklogProblem(r) != ""
-	if !largeEnough && !stoppedByCap && !gaveUp {
-		windows := autoWindows
-		if s.Given {
-			windows = givenWindows
-		}
-		return GradeUndersized, fmt.Sprintf("undersized: %s published, want at least %s "+
-			"(%d x max(64 MiB, %s in flight)): a short run only measures how fast buffers fill",
-			workload.MB(r.RunBytes), workload.MB(s.bytesOf(windows)), windows, workload.MB(s.WindowBytes))
-	}
-	if !longEnough {
-		return GradeUndersized, fmt.Sprintf("undersized: lasted %v, want at least %.0f s",
-			r.Elapsed.Truncate(time.Millisecond), MinThroughputTime.Seconds())
-	}
-	if problem := s.BacklogProblem(r); problem != "" {
-		return GradeBufferAbsorbed, problem
-	}
-	if !largeEnough {
+	case problem == "" && stoppedByCap:
 		return GradeCapped, ""
+	case problem != "" && (ample || stoppedByCap && r.Elapsed >= MinThroughputTime):
+		return GradeBufferAbsorbed, problem
+	case !largeEnough:
+		need := s.NeedBytes()
+		if s.Given {
+			need = min(need, s.bytesOf(givenWindows))
+		}
+		return GradeUndersized, fmt.Sprintf("undersized: %s published, want at least %s: a short run only measures how fast buffers fill",
+			workload.MB(r.RunBytes), workload.MB(need))
+	case !longEnough:
+		return GradeUndersized, fmt.Sprintf("undersized: lasted %v, want at least %g s", r.Elapsed.Truncate(time.Millisecond), s.MinTime().Seconds())
 	}
-	return GradeSized, ""
+	return GradeUndersized, fmt.Sprintf("undersized: %s published, of which up to %s waited in buffers, want at most 25 %%",
+		workload.MB(r.RunBytes), workload.MB(r.PeakBacklog))
 }
 
-// NeedBytes returns the minimum number of payload bytes that a run of automatic length must publish.
+// NeedBytes returns the minimum number of payload bytes that a run of automatic length must publish. One send window is enough if
+// there are subscribers, because their backlog shows how much the buffers have taken.
 func (s Sizing) NeedBytes() int64 {
+	if s.Alone || s.ampleBytes() == 0 {
+		return s.ampleBytes()
+	}
+	affordable := workload.DefaultMaxDeliveries / int64(max(1, s.Fanout)) * int64(s.MessageBytes)
+	return min(max(DefaultSendWindow, s.ConnWindowBytes), affordable, s.ampleBytes())
+}
+
+// ampleBytes returns the size of a run that outweighs the send windows even if all are full.
+func (s Sizing) ampleBytes() int64 {
 	// With smaller messages, filling that many windows would take very long.
 	const tinyMessageBytes = 64
 	if s.Saturating || s.MessageBytes < tinyMessageBytes {
 		return 0 // only the duration and the backlog are checked
 	}
-	return s.bytesOf(autoWindows)
+	return s.bytesOf(ampleWindows)
 }
 
 func (s Sizing) bytesOf(windows int) int64 {
@@ -175,7 +202,7 @@ func (s Sizing) SufficientTotal(r RunProgress, bufferBytes int64) int64 {
 		rateMargin    = 10 // a long run can be much faster than a very short one
 		backlogMargin = 2
 	)
-	bytes := float64(s.bytesOf(autoWindows))
+	bytes := float64(s.bytesOf(ampleWindows))
 	if s.NeedBytes() == 0 && r.RunBytes > 0 && r.Elapsed > 0 { // time will do as well, which a slow system reaches sooner
 		byTime := rateMargin * float64(r.RunBytes) * MinThroughputTime.Seconds() / r.Elapsed.Seconds()
 		bytes = min(bytes, byTime)
@@ -199,7 +226,7 @@ func roundUp(n int64) int64 {
 
 // BacklogProblem returns an explanation if the backlog was too large, otherwise "".
 func (s Sizing) BacklogProblem(r RunProgress) string {
-	if s.Alone || float64(r.PeakBacklog) <= r.allowedBacklog() {
+	if s.Alone || float64(r.PeakBacklog) <= s.allowedBacklog(r) {
 		return ""
 	}
 	problem := fmt.Sprintf("buffer-absorbed: the slowest subscriber was up to %s behind, "+
@@ -221,20 +248,43 @@ func Window(connWindow, streamWindow int64, streamsInUse []int) int64 {
 	return window
 }
 
-// AutoLatencyTotal returns the most messages of a latency run of automatic length. maxDeliveries is 0 for no limit.
+// AutoLatencyTotal returns the messages of a latency run of automatic length. maxDeliveries is 0 for no limit.
 func AutoLatencyTotal(c *workload.Case, maxDeliveries int64) int64 {
-	if maxDeliveries <= 0 {
-		return AutoLatencyMessages
+	if chosen := maxDeliveries > 0 && maxDeliveries != workload.DefaultMaxDeliveries; !chosen && endsByCount(c) {
+		maxDeliveries = closedLoopDeliveries
 	}
-	return min(max(maxDeliveries/int64(max(1, c.Fanout)), MinLatencyMessages), AutoLatencyMessages)
+	return latencyMessages(c, maxDeliveries, AutoLatencyMessages)
+}
+
+// AutoLatencyExtra returns how many more messages a run may send that has its AutoLatencyTotal before MinLatencyTime.
+func AutoLatencyExtra(c *workload.Case, maxDeliveries int64) int64 {
+	const mostTimes = 4
+	if !endsByCount(c) {
+		return 0
+	}
+	total := AutoLatencyTotal(c, maxDeliveries)
+	return latencyMessages(c, maxDeliveries, mostTimes*total) - total
+}
+
+// endsByCount reports whether the figures of c need only samples. The tail at a fixed rate, and the cost of a crowd, also need time.
+func endsByCount(c *workload.Case) bool { return c.Load == workload.LoadClosed && !c.HasCrowd() }
+
+func latencyMessages(c *workload.Case, maxDeliveries, most int64) int64 {
+	if maxDeliveries <= 0 {
+		return most
+	}
+	return min(max(maxDeliveries/int64(max(1, c.Fanout)), MinLatencyMessages), most)
 }
 
 // A latency run of automatic length ends after AutoLatencyMessages or AutoLatencyMeasureTime,
-// whichever comes first, but never before MinLatencyMessages.
+// whichever comes first, but never before MinLatencyMessages, which a p99 needs.
 const (
 	AutoLatencyMessages    = 10_000
 	MinLatencyMessages     = 1_000
 	AutoLatencyMeasureTime = 8 * time.Second
+	MinLatencyTime         = 400 * time.Millisecond // in which the kernel's ticks can tell the noise
+
+	closedLoopDeliveries = 25_000 // beyond these, trials differ by more than a longer one gains
 )
 
 // Duration returns the given --duration, or else the time that the shape of the load asks for, which is 0 without a cycle. That

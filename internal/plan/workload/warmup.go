@@ -12,10 +12,22 @@ import (
 // Limits of the automatic warm-up. The minimum gives MTU discovery and the congestion window time to settle.
 const (
 	MinWarmupTime     = 500 * time.Millisecond
-	MaxWarmupFillTime = 5 * time.Second  // for Case.MinWarmupMessages
-	MaxWarmupTime     = 30 * time.Second // while the rate still climbs, or a congestion window moves
-	GentleClimbTime   = 3 * time.Second  // in which a climb of the rate shows through the noise
+	BusyWarmupTime    = 250 * time.Millisecond // see Case.LeastWarmupTime
+	MaxWarmupFillTime = 5 * time.Second        // for Case.MinWarmupMessages
+	MaxWarmupTime     = 30 * time.Second       // while the rate still climbs, or a congestion window moves
+	GentleClimbTime   = 3 * time.Second        // in which a climb of the rate shows through the noise
 )
+
+// LeastWarmupTime returns how long an automatic warm-up lasts at least. A load that keeps a path within one machine busy makes
+// thousands of round trips in BusyWarmupTime, and has no lead that must settle.
+func (c Case) LeastWarmupTime() time.Duration {
+	busy := (c.Load == LoadClosed || c.Load == LoadFlood) && !c.HasCrowd()
+	near := c.Link == (levels.Link{}) && c.Topology != TopologyExternal && c.Topology != TopologyCluster
+	if busy && near {
+		return BusyWarmupTime
+	}
+	return MinWarmupTime
+}
 
 // MinWarmupMessages returns how many messages an automatic warm-up publishes at least, within MaxWarmupFillTime.
 func (c Case) MinWarmupMessages() int64 {
@@ -23,7 +35,7 @@ func (c Case) MinWarmupMessages() int64 {
 	messages := int64(minMessages)
 	endsWithAck := Has(&c, NoDeliveries) && !c.OnlyWrites() // its window is full at once, and no queue lies behind it
 	if c.MeasuresThroughput() && c.Load != LoadSaturate && !endsWithAck {
-		messages = int64(bytesToFillQueues / c.MessageBytes())
+		messages = min(int64(bytesToFillQueues/c.MessageBytes()), messagesDelivering(&c, lightWarmupBytes))
 	}
 	if c.Load == LoadOpen { // the first message of a connection costs both ends more than the others
 		messages = max(messages, int64(c.AllPublishers())*int64(c.Batch))
@@ -42,7 +54,7 @@ func (c Case) WarmupWatchTime() time.Duration {
 	if c.Load == LoadSaturate && c.System != SystemFelix {
 		return GentleClimbTime
 	}
-	return MinWarmupTime
+	return c.LeastWarmupTime()
 }
 
 // Volumes of an automatic warm-up, in bytes delivered to all subscribers together. A server may have to buffer them all.

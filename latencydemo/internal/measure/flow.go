@@ -28,6 +28,9 @@ func (p FlowPoint) carried() float64   { return float64(p.Delivered) + float64(p
 // SteadyTolerance is the share by which the rates of a steady Flow may differ.
 const SteadyTolerance = 0.10
 
+// LevelTolerance is the share by which a level backlog may still grow. One that grows all the time gains a half.
+const LevelTolerance = 0.15
+
 // RateChange has an earlier and a later delivery rate, in bytes/s.
 type RateChange struct{ From, To float64 }
 
@@ -66,6 +69,20 @@ func (f Flow) Climb(tolerance float64) (RateChange, bool) {
 		return RateChange{}, false
 	}
 	return f.filled().shows(TrendSlices, func(rates []float64) bool { return Climbs(rates, 1+tolerance) })
+}
+
+// Level reports whether the backlog has risen by at most the tolerance in the last third of f, which counts as a second at least.
+// margin makes that time longer.
+func (f Flow) Level(tolerance float64, margin time.Duration) bool {
+	end := f[len(f)-1].At
+	from := end - max(end/3, time.Second) - margin
+	var peak, peakBefore int64
+	for _, p := range f {
+		if peak = max(peak, p.Backlog); p.At <= from {
+			peakBefore = peak
+		}
+	}
+	return from > 0 && float64(peak) <= (1+tolerance)*float64(peakBefore)
 }
 
 // filled leaves out the start, in which the backlog grew to its median. At least half of the flow remains.

@@ -102,10 +102,11 @@ func TestAutoEndsByTheSizeRule(t *testing.T) {
 		deliveries     int64
 		want           time.Duration
 	}{
-		{"4 x 64 MiB at 100 MB/s", 1000, 100_000, 0, 0, 2684 * time.Millisecond},
-		{"2 s at least, however fast", 1000, 1_000_000, 0, 0, 2 * time.Second},
-		{"a backlog of 100 MB, and 4 MB more until the stop, is a quarter of 416 MB", 1000, 100_000, 100_000, 0, 4160 * time.Millisecond},
-		{"bytes say nothing of tiny messages", 0, 1000, 0, 0, 2 * time.Second},
+		{"64 MiB at 25 MB/s", 1000, 25_000, 0, 0, 2684 * time.Millisecond},
+		{"0.6 s at least, however fast", 1000, 1_000_000, 0, 0, 600 * time.Millisecond},
+		{"a backlog of 40 MB, and 4 MB more until the stop, is a quarter of 176 MB", 1000, 100_000, 40_000, 0, 1760 * time.Millisecond},
+		{"a level backlog of 200 MB, and 4 MB more, is half of 408 MB", 1000, 100_000, 200_000, 0, 4080 * time.Millisecond},
+		{"bytes say nothing of tiny messages", 0, 1000, 0, 0, 600 * time.Millisecond},
 		{"the limit of deliveries ends it", 1000, 1000, 0, 3000, 3 * time.Second},
 	} {
 		for _, probe := range []workload.Probe{workload.ProbeNone, workload.ProbeRelay} {

@@ -51,7 +51,7 @@ func playPlainRun(p *runplan.Plan, bytesPerSec float64) (plainOutcome, time.Dura
 		reached := meter.update(role.Progress{Published: published / size, PublishedBytes: published}, subs, int64(now))
 		if watch.Over(reached, arrived*fanout) {
 			var out plainOutcome
-			reached.PeakBacklog = meter.peakBacklog
+			reached.PeakBacklog, reached.Level = meter.peakBacklog, flow.Level(measure.LevelTolerance, 0)
 			out.Grade, _ = sizing.Grade(reached)
 			_, out.Unsteady = flow.Unsteady(measure.SteadyTolerance)
 			_, out.Climbs = flow.Climb(measure.SteadyTolerance)
@@ -97,9 +97,45 @@ func TestPlainRunsEndWithoutRemark(t *testing.T) {
 	}
 }
 
+// Publishers fill a buffer of any size, faster than the subscriber empties it, and stop at any moment.
+func TestNoValidFloodHasMostlyFilledBuffers(t *testing.T) {
+	const interval = 100 * time.Millisecond
+	random := rand.New(rand.NewPCG(1, 2))
+	between := func(low, high float64) float64 { return low * math.Pow(high/low, random.Float64()) }
+	sizing, valid := planFor(t, roundRobin).Sizing([]int{2, 2, 2, 2}), 0
+	for range 3000 {
+		room, passing := between(1e6, 4e9), between(1e6, 1e9)
+		filling, seconds := passing*between(0.1, 100), between(0.2, 60)
+		var flow measure.Flow
+		for at := time.Duration(0); at.Seconds() <= seconds; at += interval {
+			flow = append(flow, measure.FlowPoint{At: at, Delivered: int64(passing * at.Seconds()), Backlog: int64(min(room, filling*at.Seconds()))})
+		}
+		end := flow[len(flow)-1]
+		sizing.Given = random.IntN(2) == 0
+		grade, _ := sizing.Grade(runsize.RunProgress{
+			RunBytes: end.Delivered + end.Backlog, PeakBacklog: end.Backlog, Level: flow.Level(measure.LevelTolerance, 0),
+			Elapsed: end.At + time.Duration(float64(end.Backlog)/passing*1e9),
+		})
+		if grade != runsize.GradeSized {
+			continue
+		}
+		valid++
+		if full := end.Backlog == int64(room); end.Backlog > end.Delivered || !full && 3*end.Backlog > end.Delivered {
+			t.Fatalf("valid at %+v, with room for %.0f B", end, room)
+		}
+	}
+	if valid < 500 {
+		t.Errorf("only %d runs are valid", valid)
+	}
+}
+
 func TestAutomaticLengthIsBounded(t *testing.T) {
-	for bytesPerSec, want := range map[float64]runsize.Grade{1.4e6: runsize.GradeCapped, 0.1e6: runsize.GradeBufferAbsorbed} {
-		got, took := playPlainRun(planFor(t, workload.Case{Payload: 256, Batch: 4}), bytesPerSec)
+	for bytesPerSec, want := range map[float64]runsize.Grade{0.4e6: runsize.GradeCapped, 0.01e6: runsize.GradeBufferAbsorbed} {
+		smallBuffers := workload.Case{
+			Payload: 256, Batch: 4, TransportSet: map[string]string{"stream_recv_window": "64KiB"},
+			BrokerSet: map[string]string{"subscriber_queue_max_bytes": "64KiB", "subscriber_egress_max_bytes": "64KiB"},
+		}
+		got, took := playPlainRun(planFor(t, smallBuffers), bytesPerSec)
 		if got.Grade != want || took != runsize.MaxAutoTime {
 			t.Errorf("%.0f B/s: %s after %v, want %s after %v", bytesPerSec, got.Grade, took, want, runsize.MaxAutoTime)
 		}
@@ -107,7 +143,7 @@ func TestAutomaticLengthIsBounded(t *testing.T) {
 }
 
 func TestLongFloodSaysSoEarly(t *testing.T) {
-	for perSec, want := range map[int64][]time.Duration{5_000: {3 * time.Second}, 25_000: nil} {
+	for perSec, want := range map[int64][]time.Duration{1250: {3 * time.Second}, 6250: nil} {
 		synctest.Test(t, func(t *testing.T) {
 			f := &steadyFlow{perSec: perSec, most: math.MaxInt64}
 			x := flowLoad(t, workload.Case{Payload: 1000, Batch: 8}, runplan.Sizes{}, f)

@@ -60,7 +60,7 @@ func throughputShareDone(sizing runsize.Sizing, reached runsize.RunProgress) flo
 		bySize = max(bySize, fraction(reached.Deliveries, sizing.MaxDeliveries))
 	}
 	bySize = max(bySize, fraction(reached.Elapsed, runsize.MaxAutoTime))
-	return min(bySize*arrived, fraction(reached.Elapsed, runsize.MinThroughputTime))
+	return min(bySize*arrived, fraction(reached.Elapsed, sizing.MinTime()))
 }
 
 // fraction returns done/whole, capped at 1. It returns 1 if whole is not positive.

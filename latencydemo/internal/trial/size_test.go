@@ -32,7 +32,7 @@ func sizeOf(t *testing.T, c workload.Case, f flood) (runsize.RunProgress, runsiz
 	var run runsize.RunProgress
 	for ms, end := int64(1), int64(-1); ms < 100_000; ms++ {
 		published, delivered, head := f.step(ms)
-		run.RunBytes, run.Elapsed = published*size, time.Duration(ms)*time.Millisecond
+		run.RunBytes, run.Deliveries, run.Elapsed = published*size, published, time.Duration(ms)*time.Millisecond
 		run.PeakBacklog = max(run.PeakBacklog, (published-delivered)*size)
 		if end < 0 && run.Elapsed%role.PollEvery == 0 {
 			pub := role.Progress{Published: published, PublishedBytes: published * size}
@@ -72,7 +72,7 @@ func TestOvertakenMessagesAreBacklog(t *testing.T) {
 func TestDroppedMessagesAreNoBacklog(t *testing.T) {
 	halfDropped := flood{step: func(ms int64) (published, delivered, head int64) { return 3000 * ms, 1500 * ms, 3000 * ms }}
 	ordered := workload.Case{Batch: 64, Policy: workload.PolicyProduction}
-	if run, _ := sizeOf(t, ordered, halfDropped); run.Elapsed > runsize.MinThroughputTime+2*role.PollEvery {
+	if run, _ := sizeOf(t, ordered, halfDropped); run.Elapsed > runsize.MinFloodTime+2*role.PollEvery {
 		t.Errorf("in order: stopped after %v, want the minimum time", run.Elapsed)
 	}
 	// Out of order, only as much can be late as the buffers before the fanout hold: less than 250 MB.

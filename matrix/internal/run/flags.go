@@ -82,7 +82,7 @@ func newRunFlags(o *runOptions) *pflag.FlagSet {
 	f.StringVar(&o.order, "order", cmd.OrderRandom, "order of cases: random, or listed as in the grid")
 	f.Uint64Var(&o.Seed, "seed", 0, "seed of the random order (default: a new one)")
 	f.DurationVar(&o.Timeout, "timeout", 0, "kill a trial after this time (default: 4 x estimate, at least 2m)")
-	f.DurationVar(&o.Cooldown, "cooldown", 500*time.Millisecond, "pause before each trial")
+	f.DurationVar(&o.Cooldown, "cooldown", 500*time.Millisecond, "pause before each trial (fresh servers that store nothing: if given)")
 	f.DurationVar(&o.waitQuiet, "wait-quiet", 0, "before each trial, wait up to this long for a quiet machine")
 	f.DurationVar(&o.Budget, "budget", 0, "limit for the total time; if short, every case gets fewer trials")
 

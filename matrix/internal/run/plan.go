@@ -21,6 +21,7 @@ type plan struct {
 	grid     *grid.Grid
 	model    *grid.DurationModel // estimates how long a trial takes
 	opts     *runOptions
+	cooldown time.Duration
 	trials   int                                       // trials per cell, including recorded and dropped trials
 	perBlock int                                       // trials of a cell in one block
 	keeps    func(*workload.Case) bool                 // whether the trials of a block share their server
@@ -43,6 +44,7 @@ func newPlan(r *runner) *plan {
 		trials: *r.session.Stored.Trials,
 		seed:   r.session.Stored.Seed,
 
+		cooldown: r.session.Cooldown,
 		perBlock: max(1, r.session.Stored.KeepServer),
 		keeps:    r.session.KeepsServer,
 		cold:     r.session.ColdWarmup,
@@ -84,7 +86,7 @@ func (p *plan) timeFor(slots []session.Slot) time.Duration {
 	var d time.Duration
 	for _, s := range slots {
 		cell := &p.grid.Cells[s.Case]
-		d += p.opts.Cooldown + p.model.Trial(cell) + p.cold(cell)
+		d += p.cooldown + p.model.Trial(cell) + p.cold(cell)
 		if (s.Trial-1)%p.perBlock == 0 && p.keeps(&cell.Case) {
 			d += session.ServerSetUp(cell)
 		}

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
@@ -118,7 +119,7 @@ func newRunner(c *cmd.Console, o *runOptions, s *store.Session, g *grid.Grid) *r
 		Say:           r.Log,
 		Model:         presets.Model(),
 		Timeout:       o.Timeout,
-		Cooldown:      o.Cooldown,
+		Cooldown:      cooldown(o, s, g),
 		WaitQuiet:     o.waitQuiet,
 		Calibrate:     o.Calibrate,
 		Started:       func(t session.Trial) { r.progress.start(t.Slot) },
@@ -198,4 +199,16 @@ func loadGrid(o *runOptions) (*grid.Grid, error) {
 		return nil, err
 	}
 	return g, o.CheckServer(g, o.target)
+}
+
+// cooldown returns the pause before each trial. Unless the user gives one, there is none if no trial leaves work behind, as it may
+// on a disk, on other machines, or in a server that stays up.
+func cooldown(o *runOptions, s *store.Session, g *grid.Grid) time.Duration {
+	outlives := func(c workload.PlannedCase) bool {
+		return c.Case.Topology == workload.TopologyExternal || c.Case.Topology == workload.TopologyCluster || c.Case.System.Traits().Stores
+	}
+	if o.Flags.Changed("cooldown") || s.KeepServer > 1 || slices.ContainsFunc(g.Cells, outlives) {
+		return o.Cooldown
+	}
+	return 0
 }

@@ -10,7 +10,8 @@ import (
 // LengthWatch ends a throughput run of automatic length.
 //
 // A run that is large enough goes on while its rate has not settled, because within seconds the speed of a shared machine wanders
-// by more than a steady flow may. It gets at most twice as long, so that a rate which has halved in its middle stays unsteady.
+// by more than a steady flow may. It gets twice as long, or runsize.MinThroughputTime, so that a rate which has halved in its
+// middle stays unsteady.
 type LengthWatch struct {
 	Sizing runsize.Sizing
 
@@ -24,11 +25,12 @@ func (w *LengthWatch) Over(reached runsize.RunProgress, delivered int64) bool {
 	if len(w.flow) == 0 || reached.Elapsed >= w.flow[len(w.flow)-1].At+resolution {
 		w.flow = append(w.flow, measure.FlowPoint{At: reached.Elapsed, Delivered: delivered, Backlog: reached.Backlog})
 	}
+	reached.Level = w.flow.Level(measure.LevelTolerance/2, 3*resolution) // stricter than the judge, as settled is
 	if !w.Sizing.MayStop(reached) {
 		return false
 	}
 	if w.settleBy == 0 {
-		w.settleBy = reached.Elapsed + min(reached.Elapsed, longestExtension)
+		w.settleBy = max(runsize.MinThroughputTime, reached.Elapsed+min(reached.Elapsed, longestExtension))
 	}
 	hopeless := w.Sizing.BacklogProblem(reached) != ""
 	return hopeless || w.Sizing.AtCap(reached) || reached.Elapsed >= w.settleBy || w.settled()

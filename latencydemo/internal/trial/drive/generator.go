@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/measure"
@@ -82,6 +83,8 @@ const blockedThresholdNs = 100_000
 type limit struct {
 	maxMessages int64
 	minMessages int64
+	extra       int64 // see runplan.PhaseLimits; it counts until extraUntil
+	extraUntil  int64
 	endAt       int64 // math.MaxInt64 = never
 	// duration, if not 0, replaces endAt with a deadline relative to the start of the publisher, so that a slow start does not
 	// shorten the phase.
@@ -93,7 +96,15 @@ type limit struct {
 
 func (l limit) reached(sent, now int64) bool {
 	timeIsUp := now >= l.endAt && sent >= l.minMessages
-	return sent >= l.maxMessages || timeIsUp
+	return sent >= l.messagesAt(now) || timeIsUp
+}
+
+// messagesAt returns the most messages that the phase may have at the time now.
+func (l limit) messagesAt(now int64) int64 {
+	if now < l.extraUntil {
+		return l.maxMessages + l.extra
+	}
+	return l.maxMessages
 }
 
 // newGenerator returns a generator whose caller must still set what generators share: shapes, alarms and changed.
@@ -190,6 +201,7 @@ func (s *publishState) begin(now int64) {
 	if s.limit.duration > 0 {
 		s.limit.endAt = now + int64(s.limit.duration)
 	}
+	s.limit.extraUntil = now + int64(runsize.MinLatencyTime)
 }
 
 // over reports whether the phase has reached its limit. With overtime, a batch that a stall has held up beyond the end is still
@@ -276,7 +288,7 @@ func (g *generator) waitForDeliveries(ctx context.Context, state *publishState) 
 // intended is ignored if there is no schedule: such a batch is due at the moment that it is sent.
 func (g *generator) publishBatch(ctx context.Context, state *publishState, intended int64) error {
 	shape := g.nextShape(state.mix)
-	messagesLeft := state.limit.maxMessages - state.published
+	messagesLeft := state.limit.messagesAt(state.lastSent) - state.published
 	messages := min(int64(len(shape.sizes)), messagesLeft)
 
 	admitted := admission{batch: true}

@@ -208,6 +208,7 @@ func (s *publishers) Measure(ctx context.Context) (*role.Published, error) {
 	return s.run(ctx, stamped.PhaseMeasure, limit{
 		maxMessages: limits.MaxMessages,
 		minMessages: limits.MinMessages,
+		extra:       limits.Extra,
 		endAt:       noDeadline,
 		duration:    limits.Duration, // if not 0, overrides endAt
 	})
@@ -264,6 +265,7 @@ func (s *publishers) runGenerators(ctx context.Context, phase stamped.Phase, tot
 		own := total
 		own.maxMessages = s.share(total.maxMessages, publisher)
 		own.minMessages = s.share(total.minMessages, publisher)
+		own.extra = s.share(total.extra, publisher)
 		return own
 	})
 	if err := awaitSlicer(); err != nil {

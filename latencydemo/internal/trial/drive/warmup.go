@@ -91,16 +91,17 @@ func (s *publishers) newAutoWarmup() *autoWarmup {
 	if tinyRun := least < s.plan.Case.MinWarmupMessages(); !tinyRun && !byClock {
 		least = max(least, min(s.messagesToFillLogs(), most))
 	}
-	return &autoWarmup{minMessages: least, followsRate: !byClock}
+	busy := s.plan.Case.LeastWarmupTime() < workload.MinWarmupTime && s.plan.Sizes.Turn.Of == 0 // turns leave a trial half of the time
+	return &autoWarmup{minMessages: least, followsRate: !byClock, busy: busy}
 }
 
 // messagesToFillLogs returns how many messages fill the logs of the server, or 0 if the load would take long for that. If the
 // measurement had to fill the rest, the allocated bytes would depend on how far the warm-up had come, by a factor of up to 3.
 func (s *publishers) messagesToFillLogs() int64 {
-	const mostMessages = 10_000
+	const mostMessages, mostDeliveries = 10_000, 25_000
 	c := &s.plan.Case
 	messages := int64(s.plan.Traits.LogCapacity) * int64(c.AllStreams())
-	if c.Load != workload.LoadClosed || c.Link != (levels.Link{}) || messages > mostMessages {
+	if c.Load != workload.LoadClosed || c.Link != (levels.Link{}) || messages > mostMessages || messages*int64(c.Fanout) > mostDeliveries {
 		return 0
 	}
 	return messages
@@ -150,6 +151,7 @@ type autoWarmup struct {
 	minMessages int64
 	minTime     time.Duration // in addition to workload.MinWarmupTime
 	followsRate bool
+	busy        bool // workload.BusyWarmupTime replaces workload.MinWarmupTime
 
 	before    int64 // messages that have warmed a cold server, which count for nothing here
 	samples   []warmupSample
@@ -167,7 +169,7 @@ type warmupSample struct {
 // over takes the number of messages that were published in the time elapsed, and reports whether the warm-up may end.
 func (w *autoWarmup) over(elapsed time.Duration, messages int64) bool {
 	w.samples = append(w.samples, warmupSample{at: elapsed, messages: messages})
-	if elapsed < workload.MinWarmupTime {
+	if elapsed < workload.BusyWarmupTime || elapsed < workload.MinWarmupTime && !w.busy {
 		return false
 	}
 	const minRise = 1.02
@@ -189,7 +191,8 @@ func (w *autoWarmup) settled() bool {
 // a shared machine wanders so smoothly that it looks like a small climb in most warm-ups.
 func (w *autoWarmup) climb() time.Duration {
 	const minGain = 1.3
-	early, final := w.rateBetween(workload.MinWarmupTime/2, workload.MinWarmupTime), w.rateBetween(w.elapsed()*2/3, w.elapsed())
+	shortest := min(workload.MinWarmupTime, w.elapsed())
+	early, final := w.rateBetween(shortest/2, shortest), w.rateBetween(w.elapsed()*2/3, w.elapsed())
 	if final < minGain*early {
 		return 0
 	}

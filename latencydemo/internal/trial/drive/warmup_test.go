@@ -188,17 +188,45 @@ func TestWarmupOfASmallRunIsSmall(t *testing.T) {
 	})
 }
 
+func TestOnlyABusyPathWithinTheMachineWarmsUpSooner(t *testing.T) {
+	for name, tt := range map[string]struct {
+		c    workload.Case
+		turn runplan.Turn
+		want time.Duration
+	}{
+		"a closed loop":     {c: workload.Case{Load: workload.LoadClosed}, want: workload.BusyWarmupTime},
+		"a flood":           {c: workload.Case{Load: workload.LoadFlood, Batch: 64}, want: workload.BusyWarmupTime},
+		"a saturating load": {c: workload.Case{Load: workload.LoadSaturate}, want: workload.MinWarmupTime},
+		"a fixed rate":      {c: workload.Case{Load: workload.LoadOpen}, want: workload.MinWarmupTime},
+		"a running server":  {c: workload.Case{Load: workload.LoadClosed, Topology: workload.TopologyExternal}, want: workload.MinWarmupTime},
+		"in turns":          {c: workload.Case{Load: workload.LoadClosed}, turn: runplan.Turn{Of: 2}, want: workload.MinWarmupTime},
+	} {
+		s := publishers{plan: &runplan.Plan{}}
+		tt.c.Publishers, tt.c.Streams = 1, 1
+		s.plan.Case, s.plan.Sizes.Turn = tt.c, tt.turn
+		w, at := s.newAutoWarmup(), time.Millisecond
+		for !w.over(at, int64(at)) {
+			at += time.Millisecond
+		}
+		if at != tt.want {
+			t.Errorf("%s: over after %v, want %v", name, at, tt.want)
+		}
+	}
+}
+
 // On a busy machine the warm-up ended before Felix's log was full, which could triple the allocated bytes of a trial.
 func TestWarmupFillsTheLogs(t *testing.T) {
 	for name, tt := range map[string]struct {
 		c           workload.Case
 		total, want int64
 	}{
-		"a closed loop":    {workload.Case{}, 1000, 1024},
-		"two streams":      {workload.Case{Streams: 2}, 0, 2048},
-		"too many streams": {workload.Case{Streams: 100}, 0, 500},
-		"a tiny run":       {workload.Case{}, 100, 100},
-		"a fixed rate":     {workload.Case{Rate: 100}, 0, 500},
+		"a closed loop":       {workload.Case{}, 1000, 1024},
+		"two streams":         {workload.Case{Streams: 2}, 0, 2048},
+		"ten subscribers":     {workload.Case{Fanout: 10}, 0, 1024},
+		"too many deliveries": {workload.Case{Streams: 8, Fanout: 10}, 0, 500},
+		"too many streams":    {workload.Case{Streams: 100}, 0, 500},
+		"a tiny run":          {workload.Case{}, 100, 100},
+		"a fixed rate":        {workload.Case{Rate: 100}, 0, 500},
 	} {
 		c, err := tt.c.Resolve()
 		if err != nil {

@@ -85,6 +85,7 @@ type PhaseLimits struct {
 	MaxMessages int64
 	MinMessages int64
 	Duration    time.Duration
+	Extra       int64 // messages beyond MaxMessages, which are sent only within runsize.MinLatencyTime
 }
 
 // OpenEnded reports whether there is no limit, so that the trial itself decides when it has enough data.
@@ -109,6 +110,7 @@ func (p *Plan) MeasureLimits() PhaseLimits {
 			MaxMessages: runsize.AutoLatencyTotal(&p.Case, p.Sizes.MaxDeliveries),
 			MinMessages: runsize.MinLatencyMessages,
 			Duration:    runsize.AutoLatencyMeasureTime,
+			Extra:       runsize.AutoLatencyExtra(&p.Case, p.Sizes.MaxDeliveries),
 		}
 	}
 	return limits
@@ -128,11 +130,11 @@ func (s *Spec) FloodLead() workload.Lead {
 }
 
 // Sizing returns the rule for the minimum size of a throughput trial, which must publish much more than the buffers on its
-// path can hold. streamsUsed is the number of QUIC streams in use on each connection.
+// path have held. streamsUsed is the number of QUIC streams in use on each connection.
 func (p *Plan) Sizing(streamsUsed []int) runsize.Sizing {
 	return runsize.Sizing{
 		WindowBytes:     runsize.Window(p.BrokerConnWindow(), p.BrokerStreamWindow(), streamsUsed),
-		MessageBytes:    p.Case.MessageBytes(),
+		ConnWindowBytes: p.BrokerConnWindow(),
 		MaxDeliveries:   p.Sizes.MaxDeliveries,
 		UnlimitedQueues: p.Traits.UnlimitedQueues,
 		Saturating:      p.Case.Load == workload.LoadSaturate || p.FloodLead() > 0,

@@ -92,7 +92,7 @@ func (p *Plan) warmupWork() work {
 		return p.counting(z.Warmup)
 	}
 	w := p.lasting(z.ColdTime + workload.MaxWarmupTime)
-	w.usual = (z.ColdTime + workload.MinWarmupTime).Seconds()
+	w.usual = (z.ColdTime + p.Case.LeastWarmupTime()).Seconds()
 	fill := c.Subjects
 	if fill > 0 && p.Traits.Stores { // only the server knows how many messages it keeps for each
 		fill += workload.MaxSubjects

@@ -23,8 +23,9 @@ func (j *judgement) judgeRates(r *runrecord.Record, m *measure.Merged) {
 	if r.Slices != nil { // each slice begins and ends with empty buffers, so they add nothing to the rate
 		j.verdict.SizeGrade = runsize.GradeSized
 	} else if j.Case.MeasuresThroughput() {
-		j.judgeFlow(m.Flow(), time.Duration(r.Rates.WindowNs))
-		j.judgeSize(r, j.Sizing(j.StreamsUsed), int64(m.Offered))
+		flow := m.Flow()
+		j.judgeFlow(flow, time.Duration(r.Rates.WindowNs))
+		j.judgeSize(r, j.Sizing(j.StreamsUsed), int64(m.Offered), flow.Level(measure.LevelTolerance, 0))
 	}
 }
 
@@ -41,12 +42,13 @@ func (j *judgement) judgeFlow(f measure.Flow, window time.Duration) {
 }
 
 // judgeSize grades the size of a throughput trial, and invalidates one so small that its rate only shows how fast buffers fill.
-func (j *judgement) judgeSize(r *runrecord.Record, sizing runsize.Sizing, offered int64) {
+func (j *judgement) judgeSize(r *runrecord.Record, sizing runsize.Sizing, offered int64, level bool) {
 	reached := runsize.RunProgress{
 		RunBytes:    r.Rates.RunBytes,
 		PeakBacklog: r.Rates.PeakBacklogBytes,
 		Deliveries:  offered * int64(max(1, j.Case.Fanout)),
 		Elapsed:     time.Duration(r.Rates.WindowNs),
+		Level:       level,
 	}
 	grade, reason := sizing.Grade(reached)
 	j.verdict.SizeGrade = grade

@@ -18,7 +18,7 @@ func TestBacklogAtTheCapNamesTheCap(t *testing.T) {
 	tr := &judgement{Plan: resolved(t, workload.Case{Batch: 64, Publishers: 8, PubConns: 4, PubStreamsPerConn: 2, Sharding: workload.ShardingRR})}
 	r := &runrecord.Record{Rates: runrecord.Rates{RunBytes: 96e6, PeakBacklogBytes: 80e6, WindowNs: 3e9}}
 	tr.Sizes.MaxDeliveries = workload.DefaultMaxDeliveries
-	tr.judgeSize(r, tr.Sizing(nil), workload.DefaultMaxDeliveries)
+	tr.judgeSize(r, tr.Sizing(nil), workload.DefaultMaxDeliveries, false)
 	if len(tr.verdict.Findings.Reasons().Texts()) != 1 || !strings.HasSuffix(tr.verdict.Findings.Reasons().Texts()[0], "after 3000000 deliveries: raise --max-deliveries") {
 		t.Errorf("reasons %q, want one that names the cap", tr.verdict.Findings.Reasons().Texts())
 	}
@@ -45,7 +45,7 @@ func TestUndersizedRunDoesNotBlameTheServer(t *testing.T) {
 	tr := &judgement{Plan: resolved(t, workload.Case{Batch: 64, Payload: 1024})}
 	r := &runrecord.Record{Rates: runrecord.Rates{RunBytes: 2e6, PeakBacklogBytes: 2e6, WindowNs: 1e7}}
 	tr.Sizes.Total = 2000
-	tr.judgeSize(r, tr.Sizing(nil), 2000)
+	tr.judgeSize(r, tr.Sizing(nil), 2000, false)
 	if hint := tr.verdict.Findings.First(finding.CodeUndersized).Hint; !strings.Contains(hint, "--total 270000 ") {
 		t.Errorf("hint %q, want a total of four windows", hint)
 	}
@@ -59,7 +59,7 @@ func TestAllowedUndersizedRunIsOnlyAWarning(t *testing.T) {
 	j := &judgement{Plan: resolved(t, workload.Case{Batch: 64, Payload: 4096})}
 	r := &runrecord.Record{Rates: runrecord.Rates{RunBytes: 33e6, PeakBacklogBytes: 12e6, WindowNs: 14e7}}
 	j.Sizes.Total, j.Sizes.AllowUndersized = 8192, true
-	j.judgeSize(r, j.Sizing(nil), 8192)
+	j.judgeSize(r, j.Sizing(nil), 8192, false)
 	if r.SetFindings(j.verdict.Findings); len(r.Reasons) > 0 || len(r.Warnings) != 1 {
 		t.Errorf("reasons %q and warnings %q, want only the warning that it is undersized", r.Reasons, r.Warnings)
 	}
@@ -74,7 +74,7 @@ func TestUndersizedRunNamesTheLoadsForFewMessages(t *testing.T) {
 	} {
 		j := &judgement{Plan: resolved(t, workload.Case{Batch: 64, Payload: 1024, Acks: acks})}
 		j.Sizes.Total = 1000
-		j.judgeSize(&runrecord.Record{Rates: runrecord.Rates{RunBytes: 1e6, WindowNs: 1e7}}, j.Sizing(nil), 1000)
+		j.judgeSize(&runrecord.Record{Rates: runrecord.Rates{RunBytes: 1e6, WindowNs: 1e7}}, j.Sizing(nil), 1000, false)
 		if diff := cmp.Diff(want, loads.FindAllString(j.verdict.Findings.First(finding.CodeUndersized).Hint, -1)); diff != "" {
 			t.Errorf("acks %s (-want +got):\n%s", acks, diff)
 		}

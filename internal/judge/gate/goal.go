@@ -81,7 +81,7 @@ func (g Goal) MorePairs(e estimate.Comparison, run int) int {
 // of which n are independent. The pairs needed follow the variance, whose logarithm has a standard error of sqrt(2/(n-1)).
 // known is false while the pairs are too few to tell their noise.
 func Forecast(n, run int, more float64) (least, most float64, known bool) {
-	const standardErrors = 2
+	const standardErrors = 3 // one more than the variance needs, because a sequential interval narrows by fits and starts
 	if n < FewestGoalPairs || run >= MaxGoalPairs || more <= 0 {
 		return 0, 0, false
 	}

@@ -98,3 +98,16 @@ func TestLikelyPairs(t *testing.T) {
 		t.Errorf("LikelyPairs(0) = %v, want +Inf", got)
 	}
 }
+
+// With fixed bets, no number of differences brings a bound closer than a sixth of their spread.
+func TestBoundKeepsNarrowing(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	var ds []float64
+	for range 1500 {
+		d := rng.NormFloat64()
+		ds = append(ds, -d, d)
+	}
+	if bound := stat.NewSequence(ds).UpperBound(0.05); bound < 0 || bound > 0.12 {
+		t.Errorf("the upper bound is %.3f spreads, want 0 to 0.12", bound)
+	}
+}

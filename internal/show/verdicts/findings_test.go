@@ -51,3 +51,17 @@ func TestFindingsFollowTheVerdict(t *testing.T) {
 		}
 	}
 }
+
+func TestTwoSystemsHaveFindings(t *testing.T) {
+	gain := metric("fanout=1", runrecord.PeakRSSBytes, 1e7, 0.75, verdict.Pass)
+	gain.Significant = true
+	v := &verdict.Verdict{Outcome: verdict.Fail, FailMargin: 0.05, Metrics: []verdict.MetricResult{metric("fanout=1", runrecord.P50, 1e5, 1.5, verdict.Fail), gain}}
+	got := verdicts.Of(gate.TwoArms{Verdict: v, Sides: contrast.Sides{Base: "nats", Head: "redis"}, SystemsDiffer: true}).Screen.Findings
+	want := []display.Remark{
+		{Label: "better", Text: "RSS of redis is 25.0 % lower [22.8, 27.2], n=20"},
+		{Label: "worse", Text: "p50 of redis is 50.0 % higher [45.5, 54.5], n=20"},
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}

@@ -33,9 +33,12 @@ const (
 	MethodFixedThreads
 	// MethodFairTurns also gives the publishers of a saturating load turns of several messages, and Felix with many clients all CPUs.
 	MethodFairTurns
+	// MethodShortRuns also ends floods and closed loops sooner. Their peaks of memory and their queues have less time to grow, and
+	// allocations that are made once weigh more.
+	MethodShortRuns
 
 	// CurrentMethod is that of this code.
-	CurrentMethod = MethodFairTurns
+	CurrentMethod = MethodShortRuns
 )
 
 // AwakeByLoops is the value of Host.AwakeBy if busy loops ran.
@@ -56,6 +59,8 @@ type Measuring struct {
 	OtherClients bool // the case is one whose clients MethodShippedClients has changed
 	LooseThreads bool // the case is one whose threads MethodFixedThreads has changed
 	ManyClients  bool // the case is one that MethodFairTurns has changed
+	ShortFlood   bool // it is a flood that MethodShortRuns has shortened
+	ShortLoop    bool // it is a closed loop whose measurement or warm-up MethodShortRuns has shortened by much
 
 	ServerCPU, ServerMemory Origin
 }
@@ -82,8 +87,19 @@ func (how *Measuring) Add(r *Record) {
 	how.OtherClients = how.OtherClients || r.hadOtherClients()
 	how.LooseThreads = how.LooseThreads || r.hadLooseThreads()
 	how.ManyClients = how.ManyClients || r.hadManyClients()
+	how.addLength(&r.Case)
 	if slices.ContainsFunc(r.Processes, func(p Process) bool { return p.GOMAXPROCS != nil }) && workload.StartsServer(&r.Case.Case) {
 		how.addServer(r)
+	}
+}
+
+// addLength takes in a case whose length the bench may have chosen.
+func (how *Measuring) addLength(c *Case) {
+	automatic := optional.OrZero(c.Total) == 0 && optional.OrZero(c.DurationNs) == 0
+	if c.MeasuresThroughput() {
+		how.ShortFlood = how.ShortFlood || automatic && c.Load != workload.LoadSaturate
+	} else if c.Load == workload.LoadClosed && c.Fanout > 2 {
+		how.ShortLoop = how.ShortLoop || automatic && c.MaxDeliveries == workload.DefaultMaxDeliveries || c.AllStreams() > 1
 	}
 }
 
@@ -141,6 +157,7 @@ type Distortion int
 
 const (
 	Undistorted Distortion = iota
+	DistortedByLength
 	DistortedByManyClients
 	DistortedByLooseThreads
 	DistortedByClients
@@ -169,6 +186,9 @@ func (how Measuring) Distortion(m Metric) Distortion {
 		return DistortedByLooseThreads
 	case how.Method < MethodFairTurns && how.ManyClients:
 		return DistortedByManyClients
+	case how.Method < MethodShortRuns && (how.ShortFlood || how.ShortLoop) && m.followsMemory(),
+		how.Method < MethodShortRuns && how.ShortFlood && m.Info().Kind == LatencyMetric:
+		return DistortedByLength
 	}
 	return Undistorted
 }
@@ -183,4 +203,9 @@ func (how Measuring) Comparable(other Measuring, metrics ...Metric) bool {
 func (m Metric) followsTail() bool {
 	const median = 50
 	return m.Info().Percentile > median || m == ConnectP99
+}
+
+// followsMemory reports whether the metric is of memory that was held or allocated.
+func (m Metric) followsMemory() bool {
+	return m.Info().Kind == MemoryMetric || m == AllocBytesPerDelivery || m == AllocsPerDelivery
 }

@@ -87,7 +87,7 @@ func TestAServerThatWasStartedOtherwiseIsAnotherMeasurement(t *testing.T) {
 		{"a running server", workload.Case{System: nats, Load: open, Topology: workload.TopologyExternal}, nil, Undistorted},
 	} {
 		by := func(m Method) Distortion {
-			r := &Record{Method: m, Case: Case{Case: tt.c}, Command: tt.command, Processes: []Process{{GOMAXPROCS: new(1)}}}
+			r := &Record{Method: m, Case: Case{Case: tt.c, Total: new(int64(1e6))}, Command: tt.command, Processes: []Process{{GOMAXPROCS: new(1)}}}
 			return MeasuringOf(r).Distortion(P50)
 		}
 		if diff := cmp.Diff([]Distortion{tt.want, Undistorted}, []Distortion{by(MethodShippedThreads), by(CurrentMethod)}); diff != "" {
@@ -136,7 +136,7 @@ func TestLooseThreadsOfAnOlderBench(t *testing.T) {
 		{"NATS", workload.Case{Load: workload.LoadFlood, System: workload.SystemNATS}, Undistorted},
 	} {
 		by := func(m Method) Distortion {
-			return MeasuringOf(&Record{Method: m, Case: Case{Case: tt.c}, Processes: []Process{{Name: "broker", GOMAXPROCS: new(2)}}}).Distortion(P50)
+			return MeasuringOf(&Record{Method: m, Case: Case{Case: tt.c, Total: new(int64(1e6))}, Processes: []Process{{Name: "broker", GOMAXPROCS: new(2)}}}).Distortion(P50)
 		}
 		if diff := cmp.Diff([]Distortion{tt.want, Undistorted}, []Distortion{by(MethodShippedClients), by(CurrentMethod)}); diff != "" {
 			t.Errorf("%s, then and today (-want +got):\n%s", tt.name, diff)
@@ -157,10 +157,35 @@ func TestManyClientsOfAnOlderBench(t *testing.T) {
 		{"at a fixed rate", workload.Case{Load: workload.LoadOpen, Rate: 1000, Batch: 1, Publishers: 80, PubConns: 80}, Undistorted},
 	} {
 		by := func(m Method) Distortion {
-			return MeasuringOf(&Record{Method: m, Case: Case{Case: tt.c}}).Distortion(P50)
+			return MeasuringOf(&Record{Method: m, Case: Case{Case: tt.c, Total: new(int64(1e6))}}).Distortion(P50)
 		}
 		if diff := cmp.Diff([]Distortion{tt.want, Undistorted}, []Distortion{by(MethodFixedThreads), by(CurrentMethod)}); diff != "" {
 			t.Errorf("%s, then and today (-want +got):\n%s", tt.name, diff)
+		}
+	}
+}
+
+func TestLongRunsOfAnOlderBench(t *testing.T) {
+	flood, loop := workload.Case{Load: workload.LoadFlood, Batch: 64}, workload.Case{Load: workload.LoadClosed, Batch: 1, Fanout: 10}
+	for name, tt := range map[string]struct {
+		c    Case
+		want []Metric
+	}{
+		"a flood":                 {Case{Case: flood}, []Metric{P99, PeakRSSBytes, AllocBytesPerDelivery}},
+		"a flood of a given size": {Case{Case: flood, Total: new(int64(1e6))}, nil},
+		"a saturating load":       {Case{Case: workload.Case{Load: workload.LoadSaturate, Batch: 64}}, nil},
+		"ten subscribers":         {Case{Case: loop, MaxDeliveries: workload.DefaultMaxDeliveries}, []Metric{PeakRSSBytes, AllocBytesPerDelivery}},
+		"the case of the gate":    {Case{Case: loop, MaxDeliveries: 40_000}, nil},
+	} {
+		by := func(m Method) Measuring { return MeasuringOf(&Record{Method: m, Case: tt.c}) }
+		var moved []Metric
+		for _, m := range []Metric{DeliveredBytesPerSec, P99, PeakRSSBytes, AllocBytesPerDelivery} {
+			if !by(MethodFairTurns).Comparable(by(CurrentMethod), m) {
+				moved = append(moved, m)
+			}
+		}
+		if diff := cmp.Diff(tt.want, moved); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
 }

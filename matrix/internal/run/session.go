@@ -202,7 +202,7 @@ func loadGrid(o *runOptions) (*grid.Grid, error) {
 }
 
 // cooldown returns the pause before each trial. Unless the user gives one, there is none if no trial leaves work behind, as it may
-// on a disk, on other machines, or in a server that stays up.
+// on a disk, on other machines, or in a server that stays up. A fresh Felix has the same rate and latency without it.
 func cooldown(o *runOptions, s *store.Session, g *grid.Grid) time.Duration {
 	outlives := func(c workload.PlannedCase) bool {
 		return c.Case.Topology == workload.TopologyExternal || c.Case.Topology == workload.TopologyCluster || c.Case.System.Traits().Stores

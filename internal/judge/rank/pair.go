@@ -113,9 +113,8 @@ func (r *Ranking) listPairs() {
 	}
 }
 
-// comparePairs tests every two servers that are Ranked. Their interval is that of the test. With a goal it is Wilcoxon's, as in a gate,
-// because then its width ends the measuring.
-func (r *Ranking) comparePairs(hasGoal bool) {
+// comparePairs tests every two servers that are Ranked. Their interval is that of the test.
+func (r *Ranking) comparePairs() {
 	r.listPairs()
 	fail := r.Margin().Fail
 	var samples []sample
@@ -139,9 +138,7 @@ func (r *Ranking) comparePairs(hasGoal bool) {
 		if apart && raw[2*i] > 0 { // Holm's method has demanded less of it
 			level = r.Spec.Alpha * raw[2*i] / corrected[2*i]
 		}
-		if !hasGoal {
-			c = c.Sequential(r.Spec.Alpha, level)
-		}
+		c = c.Sequential(r.Spec.Alpha, level)
 		p.Comparison, p.P = c, verdict.Number(corrected[2*i])
 		p.Margin, p.Significant = r.Margin().Pass, apart || c.Significant && !r.Servers[p.second].Main.Obscured
 		r.decide(p, first, second)

@@ -151,7 +151,7 @@ func Of(x *gate.Experiment, records []*runrecord.Record) *Ranking {
 	case x.ByCapacity:
 		r.byCapacity()
 	default:
-		err = r.byRounds(x.Within > 0)
+		err = r.byRounds()
 	}
 	if err != nil {
 		r.Problem, r.Servers, r.Settled = err.Error(), nil, true

@@ -17,7 +17,7 @@ import (
 const maxMissingShare = 0.01
 
 // byRounds ranks servers that have all run the same load, once in each round.
-func (r *Ranking) byRounds(hasGoal bool) error {
+func (r *Ranking) byRounds() error {
 	r.Metric = r.Case.ComparedMetrics()[0]
 	mostTrials := 0
 	for i := range r.Servers {
@@ -45,7 +45,7 @@ func (r *Ranking) byRounds(hasGoal bool) error {
 	}
 	r.sort()
 	r.Rounds = r.completeRounds()
-	r.comparePairs(hasGoal)
+	r.comparePairs()
 	r.assignRanks()
 	r.Settled = r.isSettled()
 	return nil

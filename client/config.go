@@ -80,7 +80,8 @@ type Config struct {
 	// Trace follows individual batches through the client. If nil, tracing is off.
 	Trace Trace
 	// Logger receives warnings about dropped messages, refusals that nobody waits for, and other failures that
-	// no call can return. Repeats are summed up every 10 s. If nil, slog.Default().
+	// no call can return. Repeats are summed up every 10 s. It also stands in for a nil Transport.Logger.
+	// If nil, slog.Default().
 	Logger *slog.Logger
 }
 
@@ -122,6 +123,7 @@ func (c *Config) setDefaults() {
 	if c.Logger == nil {
 		c.Logger = slog.Default()
 	}
+	c.Transport.Logger = cmp.Or(c.Transport.Logger, c.Logger)
 	if c.Reconnect != nil {
 		c.Reconnect = c.Reconnect.withDefaults()
 	}

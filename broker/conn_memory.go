@@ -2,6 +2,7 @@ package broker
 
 import (
 	"cmp"
+	"io"
 	"maps"
 	"slices"
 	"sync"
@@ -152,7 +153,8 @@ func (c *conn) closingConnsOfTenant() []*conn {
 // that ends its streams in order never gets there, because their data counts in that window.
 type unreadMeter struct {
 	receiver
-	conn *conn
+	counted io.Reader // reads from receiver
+	conn    *conn
 
 	mu        sync.Mutex
 	read      int64 // bytes read, plus the size of the buffer of a Read in progress
@@ -162,7 +164,7 @@ type unreadMeter struct {
 }
 
 func newUnreadMeter(c *conn, recv receiver) *unreadMeter {
-	m := &unreadMeter{receiver: recv, conn: c}
+	m := &unreadMeter{receiver: recv, counted: c.quic.CountedReader(recv), conn: c}
 	recv.SetReceiveFinalSizeCallback(m.setFinalSize)
 	return m
 }
@@ -171,7 +173,7 @@ func newUnreadMeter(c *conn, recv receiver) *unreadMeter {
 // new credit before Read returns. The charge must never include bytes that have left the window.
 func (m *unreadMeter) Read(p []byte) (int, error) {
 	m.addRead(len(p))
-	n, err := m.receiver.Read(p)
+	n, err := m.counted.Read(p)
 	m.addRead(n - len(p))
 	return n, err
 }

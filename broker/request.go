@@ -63,7 +63,7 @@ type clientStream struct {
 
 // receiver is the receiving side of a QUIC stream, bidirectional or unidirectional.
 type receiver interface {
-	io.Reader
+	transport.PeekReader
 	CancelRead(quic.StreamErrorCode)
 	SetReadDeadline(time.Time) error
 	SetReceiveFinalSizeCallback(func(int64))

@@ -1,12 +1,15 @@
 package client
 
 import (
+	"crypto/rand"
 	"fmt"
 	"hash/fnv"
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
 
+	"felix/internal/felix/transport"
 	"felix/internal/felix/wire"
 )
 
@@ -92,5 +95,17 @@ func TestWorkerFor(t *testing.T) {
 		if seen[w] < 60 {
 			t.Errorf("worker %d has %d of 1000 streams", w, seen[w])
 		}
+	}
+}
+
+// The warnings of the transport, as about socket buffers, reached no log.
+func TestTransportWarnsInTheLog(t *testing.T) {
+	var log strings.Builder
+	version := rand.Text() // each warning comes once in a process
+	defer func(version string) { transport.QUICVersion = version }(transport.QUICVersion)
+	transport.QUICVersion = version
+	onSite(t, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) }, func(*testing.T, *site) {})
+	if got := log.String(); strings.Count(got, "untested quic-go "+version) != 1 {
+		t.Errorf("log %q, want one warning that names the version", got)
 	}
 }

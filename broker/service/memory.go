@@ -3,6 +3,7 @@ package service
 import (
 	"fmt"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"strings"
@@ -241,9 +242,20 @@ func (w *memoryWatch) checkHeap() {
 		return
 	}
 	w.updateLimit() // clients may have come since the last update
-	if w.nearlyFull() {
+	if w.nearlyFull() && (transport.QUICIsTested() || w.overBudget()) {
 		w.service.broker.CloseMostUnread(w.limit / 8)
 	}
+}
+
+// overBudget reports whether the heap is above the broker's own limit even without its garbage. With an untested quic-go, only
+// that shows that unread data takes too much, because the connections know no more than an upper bound.
+func (w *memoryWatch) overBudget() bool {
+	over := func() bool { return int64(heapBytes()) > w.service.currentBudget(w.listener).ordinary() }
+	if !over() {
+		return false
+	}
+	runtime.GC()
+	return over()
 }
 
 // nearlyFull reports whether the heap, with its garbage, is above three quarters of the limit.

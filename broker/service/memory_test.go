@@ -118,7 +118,18 @@ func TestMemoryText(t *testing.T) {
 
 // A client with too much unread data may stay while the heap has room, and must go when it is full. The test fills
 // the heap itself. The attack "crumbs" of scripts/task neighbour does it with unread data.
-func TestFullHeapClosesUnreadConnections(t *testing.T) {
+func TestFullHeapClosesUnreadConnections(t *testing.T) { testFullHeap(t) }
+
+// With a quic-go whose pieces cannot be counted, there was no protection at all.
+func TestFullHeapWithUntestedQUIC(t *testing.T) {
+	version := transport.QUICVersion
+	t.Cleanup(func() { transport.QUICVersion = version })
+	transport.QUICVersion = "v0.1.0"
+	testFullHeap(t)
+}
+
+func testFullHeap(t *testing.T) {
+	t.Helper()
 	o, _ := newOptions(t, "ring_max_bytes=128MiB", "max_frame_bytes=1MiB", "unfinished_max_bytes=2MiB",
 		"conn_recv_window=6MiB", "stream_recv_window=1MiB", "auth_timeout_ms=60000")
 	o.LimitMemory = true

@@ -195,6 +195,29 @@ func TestShutdownWaitsForReaders(t *testing.T) {
 	}
 }
 
+// With a quic-go whose credit and acks cannot be read, only a subscriber's own word confirms the end.
+func TestShutdownWithUntestedQUIC(t *testing.T) {
+	defer func(version string) { transport.QUICVersion = version }(transport.QUICVersion)
+	transport.QUICVersion = "v0.1.0"
+	run(t, "three subscribers", broker.Config{}, func(t *testing.T, n *Net) {
+		confirms, c := n.accountant(narrow, nil), n.Dial()
+		_, onlyReads := n.Subscribe(c, n.Control(c), Demo, nil)
+		n.accountant(narrow, nil) // never reads
+		n.Control(n.Dial()).Publish(Demo, "a", "b")
+		settle()
+		done := n.beginShutdown(8 * time.Second)
+		confirms.read()
+		onlyReads.WantEvents(nil, "a", "b")
+		onlyReads.WantEnd()
+		if err := <-done; !errors.Is(err, broker.ErrUnconfirmed) {
+			t.Errorf("Shutdown: %v, want %v", err, broker.ErrUnconfirmed)
+		}
+		if diff := cmp.Diff(broker.Unconfirmed{Subscriptions: 2, Written: 4}, n.Broker.Stats().Unconfirmed); diff != "" {
+			t.Errorf("(-want +got):\n%s", diff)
+		}
+	})
+}
+
 // One subscriber holds up acked publishes until the shutdown abandons them. The other must be told.
 func TestAbandonedPublishesAreTold(t *testing.T) {
 	everywhere(t, "acked", stalling(broker.Config{PubIngressWait: true}), func(t *testing.T, n *Net) {

@@ -97,7 +97,7 @@ type Config struct {
 	// sizes and socket counters are reported as unavailable.
 	ListenPacket func(network, addr string) (net.PacketConn, error)
 
-	// Logger receives socket warnings, each distinct message once per process. Connection opens and
+	// Logger receives warnings about sockets and about an untested quic-go, each once per process. Connection opens and
 	// closes are logged at debug level. If nil, nothing is logged.
 	Logger *slog.Logger
 }

@@ -30,6 +30,8 @@ type Conn struct {
 	timeline  *timeline  // periodic samples; nil without Config.Monitor
 	diagnosis *diagnosis // tracks why the connection is not sending; nil without Config.Diagnose
 
+	bytesRead atomic.Int64 // by CountedReader, if the pieces cannot be counted
+
 	// Exactly one of these is set. It is called when the connection has ended.
 	leaveListener func(*Conn)  // for an accepted connection
 	releaseSocket func() error // for a dialled connection

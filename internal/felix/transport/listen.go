@@ -67,7 +67,6 @@ func newListener(addr string, tlsConf *tls.Config, cfg Config) (*Listener, error
 		_ = sock.close() // err already says why listening failed
 		return nil, err
 	}
-	warnOfPrivateFields(cfg.Logger)
 	return l, nil
 }
 

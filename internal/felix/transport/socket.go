@@ -2,6 +2,7 @@ package transport
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"log/slog"
 	"net"
@@ -112,6 +113,10 @@ func (s *socket) registerPeer(remote net.Addr) *peer {
 // finishSetup restores the buffer sizes, which quic-go changes on first use of the socket, and logs the
 // socket's warnings. It must be called after that first use.
 func (s *socket) finishSetup(cfg Config) {
+	if !QUICIsTested() {
+		warnOnce(cfg.Logger, "untested quic-go "+QUICVersion+": a broker in this program drops bursts sooner, can time out when it stops, "+
+			"and can close the wrong connections when out of memory; build with "+testedQUIC)
+	}
 	for _, w := range s.warnings {
 		warnOnce(cfg.Logger, w)
 	}
@@ -271,6 +276,9 @@ var warned sync.Map
 
 // warnOnce logs text as a warning, unless this process has already logged the same text.
 func warnOnce(logger *slog.Logger, text string) {
+	if !logger.Enabled(context.Background(), slog.LevelWarn) {
+		return // and leave the warning to an endpoint that has a log
+	}
 	if _, alreadyLogged := warned.LoadOrStore(text, true); !alreadyLogged {
 		logger.Warn(text)
 	}

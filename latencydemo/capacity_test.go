@@ -32,8 +32,8 @@ func TestCapacity(t *testing.T) {
 	racetest.Heavy(t)
 	dir := filepath.Join(t.TempDir(), "my session")
 	for i, args := range [][]string{
-		{"--slo", "p50=500ms", "--payload", "1000", "--slow", "*:800000", "--awake", "off", "--session-dir", dir, "--budget", "1400ms"},
-		{"--resume", dir, "--budget", "1400ms"},
+		{"--slo", "p50=500ms", "--payload", "1000", "--slow", "*:800000", "--awake", "off", "--session-dir", dir, "--budget", "2s"},
+		{"--resume", dir, "--budget", "2s"},
 	} {
 		var stdout, stderr bytes.Buffer
 		code := bench.Run(append([]string{"capacity", "--json", "-"}, args...), strings.NewReader(""), &stdout, &stderr)

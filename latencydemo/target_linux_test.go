@@ -119,7 +119,7 @@ func TestCapacityOfRunningServers(t *testing.T) {
 		t.Run(system, func(t *testing.T) {
 			s := servertest.Start(t, system, servertest.Options{})
 			first, again := name(t, s)
-			search := []string{"capacity", "--budget", "1400ms", "--json", "-"}
+			search := []string{"capacity", "--budget", "2s", "--json", "-"}
 			dir := findRate(t, func(dir string) *started {
 				return start(t, slices.Concat(search, first, []string{"--slo", "p50=20s", "--session-dir", dir})...)
 			})
@@ -171,7 +171,7 @@ ready_timeout: 1min
 		if err := os.RemoveAll(filepath.Join(dir, "builds")); err != nil { // of an earlier try
 			t.Fatal(err)
 		}
-		return startWith(t, env, "capacity", "--target", file, "--budget", "1400ms", "--slo", "p50=20s", "--session-dir", session)
+		return startWith(t, env, "capacity", "--target", file, "--budget", "2s", "--slo", "p50=20s", "--session-dir", session)
 	})
 	mustHoldNoPassword(t, session)
 	for name, want := range map[string]string{"builds": "built\n", "modes": "755\n644\n"} {

@@ -73,12 +73,12 @@ func TestWorkloadWithoutRateSearches(t *testing.T) {
 		t.Errorf("--repeat: exit code %d, want a refusal:\n%s", code, output)
 	}
 	dir := filepath.Join(t.TempDir(), "session")
-	_, first := runBench("--workload", "w.yaml", "--awake", "off", "--duration", "1s", "--session", dir) // time for one trial
+	_, first := runBench("--workload", "w.yaml", "--awake", "off", "--duration", "2s", "--session", dir) // time for one trial
 	if err := os.Remove("w.yaml"); err != nil {
 		t.Fatal(err)
 	}
 	t.Chdir(t.TempDir())
-	_, second := runBench("capacity", "--resume", dir, "--budget", "1s")
+	_, second := runBench("capacity", "--resume", dir, "--budget", "2s")
 	c, err := store.ReadCapacity(&store.Session{Dir: dir})
 	if err != nil || c == nil || c.Trials != 2 || !strings.Contains(c.Case, "fanout=2 payload_file=sha256:") {
 		t.Errorf("the search found %+v, %v, want 2 trials of the file's case:\n%s%s", c, err, first, second)

@@ -233,7 +233,7 @@ func TestABPlan(t *testing.T) {
 	}
 }
 
-// A budget that will not do gets a warning, and the gate measures. When a budget is used up, no other pair
+// A budget that will not do gets a warning. When a budget is used up, no other pair
 // begins, and the recorded pairs are judged.
 func TestABBudget(t *testing.T) {
 	racetest.Heavy(t)
@@ -241,7 +241,7 @@ func TestABBudget(t *testing.T) {
 	b := newBench(t, "FAKE_AB=none")
 	args := append(twoBinaries(b), "--gate", b.gateFile(oneCell), "--sentinel", "0", "--cooldown", "0", "--session-dir", filepath.Join(b.dir, "s"))
 	code, _, stderr := b.ab("ab", append(args, "--budget", "1ms")...)
-	if code != 2 || !strings.Contains(stderr, "may be too short") || !strings.Contains(stderr, "pair 0, discarded") {
+	if code != 2 || !strings.Contains(stderr, "may be too short") || strings.Contains(stderr, "pair 0, discarded") {
 		t.Errorf("exit code %d\n%s", code, stderr)
 	}
 	if err := os.RemoveAll(filepath.Join(b.dir, "s")); err != nil {

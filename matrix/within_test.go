@@ -4,6 +4,7 @@ package main
 
 import (
 	"strings"
+	"syscall"
 	"testing"
 
 	"felix/internal/testkit/racetest"
@@ -14,9 +15,10 @@ func TestWithinIsResumed(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
-	args := strings.Fields("ab --cooldown 0 --sentinel 0 --no-report --within 20% --budget 1ns --session s")
+	args := strings.Fields("--no-report --within 20% --session s")
 	args = append(args, "--gate", b.gateFile(oneCell+noLooks))
-	b.want(3, `^p50 of head is .*, n=1: not known within 20 %\n`, append(args, twoBinaries(b)...)...)
+	b.stopped(syscall.SIGINT, append(args, twoBinaries(b)...)...)
+	b.want(3, `^p50 of head is .*, n=1: not known within 20 %\n`, "ab", "--resume", "s", "--no-report", "--budget", "1ns")
 	printed := b.want(0, `^p50 of head is .*\], n=10\nPASS`, "ab", "--resume", "s", "--no-report")
 	if strings.Contains(printed, "by the noise so far") {
 		t.Errorf("a forecast from fewer than 10 pairs:\n%s", printed)

@@ -221,7 +221,12 @@ func warmupSeconds(c *workload.PlannedCase) float64 {
 		return c.Sizes.WarmupTime.Seconds()
 	}
 	needed := max(c.Case.WarmupWatchTime().Seconds(), float64(c.Case.MinWarmupMessages())/rate)
-	return min(needed, workload.MaxWarmupFillTime.Seconds())
+	needed = min(needed, workload.MaxWarmupFillTime.Seconds())
+	if c.Case.System == workload.SystemFelix && c.Case.MeasuresThroughput() {
+		const roundTripsToSettle = 200 // of a congestion window, which grows by a packet in each
+		needed = max(needed, min(roundTripsToSettle*c.Case.Link.RTT, workload.MaxWarmupTime).Seconds())
+	}
+	return needed
 }
 
 // publishSeconds estimates how long the publishers need to send the measured messages.

@@ -21,6 +21,7 @@ func TestEstimateFollowsTheSizeRule(t *testing.T) {
 		{"measured: 1.5 to 9 s", "base: {payload: 256}", 1200 * time.Millisecond, 9 * time.Second},
 		{"measured: 200 to 260 MB/s, at least 0.6 s", "base: {payload: 4096, batch: 64}", time.Second, 2 * time.Second},
 		{"measured: 28 MB/s published", "base: {payload: 4096, batch: 64, fanout: 10}", 2500 * time.Millisecond, 4 * time.Second},
+		{"measured: 35 s, of which 30 wait for the window", "base: {payload: 4096, batch: 64, link: rtt=150ms}", 30 * time.Second, 45 * time.Second},
 		{"a total ends it before", "{base: {payload: 4096, batch: 64, fanout: 10}, sizes: {total: 1000, warmup: 0}}", 400 * time.Millisecond, time.Second},
 		{"and so does a time", "{base: {batch: 64}, sizes: {duration: 20s}}", 20 * time.Second, 22 * time.Second},
 		{"an open loop takes as long as its rate says", "{base: {rate: 1000}, sizes: {total: 5000}}", 5 * time.Second, 7 * time.Second},

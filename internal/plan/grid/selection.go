@@ -33,6 +33,13 @@ type Choice struct {
 	// KeepFloods lets the automatic load flood any system, unless Server.Saturate is set. The cases then have the keys by
 	// which gate files name them.
 	KeepFloods bool
+	// BuiltIn says that the file is not the user's. The case of an investigation then holds only if no flag describes one.
+	BuiltIn bool
+}
+
+// describesCase reports whether the flag says what to measure, and is neither the length of a trial nor a change that may be undone.
+func (spec *investigationSpec) describesCase(flag Level) bool {
+	return !spec.undoes(flag.Factor) && !slices.Contains(workload.SizeFactors, flag.Factor)
 }
 
 // Choose adds c to the earlier choices, and makes the cases of the grid. Each case is checked only as it then is. After an
@@ -42,6 +49,10 @@ func (g *Grid) Choose(c Choice) (err error) {
 		return errors.New("only a grid that was read from a file can be changed")
 	}
 	spec := g.spec.withFlags(c.Flags)
+	if c.BuiltIn && spec.investigation != nil && slices.ContainsFunc(c.Flags, spec.investigation.describesCase) {
+		spec.blocks = slices.Clone(spec.blocks)
+		spec.blocks[0].factors = nil
+	}
 	spec.server = cmp.Or(c.Server, spec.server)
 	spec.keepFloods = spec.keepFloods || c.KeepFloods
 	spec.changed = spec.changed || c.Server != nil || len(c.Flags)+len(c.Set)+len(c.Only) > 0

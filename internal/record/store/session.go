@@ -76,6 +76,9 @@ type Session struct {
 	// KeptSystems limits KeepServer to the servers of these systems. It is missing if it holds for all.
 	KeptSystems []workload.System `json:"kept_systems,omitempty"`
 
+	// Config is the path of the file of --config in a session of kind grid.
+	Config string `json:"config,omitempty"`
+
 	// Limits are the values of --limit in a session of kind grid.
 	Limits []string `json:"limits,omitempty"`
 	// Percentiles are those that limits have named. Tables have a column for each. A comparison keeps its limits in ExperimentFile.

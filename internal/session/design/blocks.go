@@ -28,6 +28,8 @@ type Blocks struct {
 	// HasTime, if not nil, is asked before each block except the first, and before each round of
 	// repeats. If it returns false, the remaining blocks, or the remaining rounds, are skipped.
 	HasTime func(next []session.Slot, repeats bool) bool
+	// Fits, if not nil, is asked before each trial. If it returns false, the session ends.
+	Fits func(session.Slot) bool
 
 	results map[session.Slot]slotResult // the attempts so far; updated by Count
 	counted int                         // number of finished trials already added to results
@@ -44,7 +46,7 @@ func (b *Blocks) Next(done []session.Done) (t session.Trial, more bool) {
 	b.Count(done)
 	for {
 		if s, found := b.nextSlot(); found {
-			return session.Trial{Arm: b.Arm, Slot: s, Attempt: b.Attempt(s), Attempts: b.Retries + 1, Block: b.BlockOf(s)}, true
+			return session.Trial{Arm: b.Arm, Slot: s, Attempt: b.Attempt(s), Attempts: b.Retries + 1, Block: b.BlockOf(s)}, b.Fits == nil || b.Fits(s)
 		}
 		if !b.startNextBlock() && !b.startRepeatRound() {
 			return session.Trial{}, false

@@ -1,6 +1,7 @@
 package capacity
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -52,7 +53,8 @@ type capacitySearch struct {
 	stderr  io.Writer
 	live    *cli.Live // shows the latest trial on stderr
 
-	began time.Time // start of the time budget
+	began      time.Time     // start of the time budget
+	firstTrial time.Duration // the least that it takes
 }
 
 // Run runs `latencydemo capacity` and returns the exit code.
@@ -117,6 +119,7 @@ func (s *capacitySearch) prepare(stop cli.Stops, plan *runplan.Plan) error {
 	// A server that starts slowly would be cold in every trial, and few trials would fit into the budget.
 	s.session.OneServer = plan.Case.System.Traits().StartTimeout > 0 && os.Getenv(session.HeldEnv) == ""
 	s.rates = s.promise.Search(arm, &plan.Case, s.hasTime)
+	s.firstTrial = arm.AtRate(s.rates.First).Sizes.Duration
 	return nil
 }
 
@@ -164,7 +167,8 @@ func (s *capacitySearch) runTrials() error {
 
 // hasTime reports whether the budget has room for a short trial like the previous one, and so much more.
 func (s *capacitySearch) hasTime(extra time.Duration) bool {
-	return time.Since(s.began)+design.ShortTrialTime(s.session.Done)+extra <= s.budget
+	trial := cmp.Or(design.ShortTrialTime(s.session.Done), s.firstTrial)
+	return time.Since(s.began)+trial+extra <= s.budget
 }
 
 // trialEnded is called after each trial. It shows the result, and copies the trial's build

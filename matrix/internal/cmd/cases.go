@@ -56,7 +56,7 @@ const CaseHint = "change the flags of the case; latencydemo --help-all lists the
 // FindCases returns the cases, with the levels of the flags, as they run on their server. The error wraps a gate.UnfitError if
 // the grid and the server are sound, but do not fit each other or the settings.
 func (o *Options) FindCases(c Cases) (g *grid.Grid, err error) {
-	choice := grid.Choice{Flags: caseflags.Levels(o.Flags), Set: c.Set, Only: c.Only, KeepFloods: c.KeepFloods}
+	choice := grid.Choice{Flags: caseflags.Levels(o.Flags), Set: c.Set, Only: c.Only, KeepFloods: c.KeepFloods, BuiltIn: IsBuiltIn(c.Grid)}
 	if t := c.Target; c.Saturate || t.Running() || t.Serve != "" || t.Setup != "" || t.System != "" || len(t.SystemSet) > 0 {
 		server, err := caseflags.ServerOf(t)
 		if err != nil {

@@ -36,7 +36,7 @@ func GivenFlags(f *pflag.FlagSet) []*pflag.Flag {
 // flagGroups are the sections of --help-all. The flags that none of them lists follow as "more".
 var flagGroups = []struct{ title, names string }{
 	{"what to compare", "base head base-set head-set base-target head-target arm commits canary unequal"},
-	{"what to measure", "grid only case set trials pairs gate budget"},
+	{"what to measure", "grid only case set config trials pairs gate budget"},
 	{"your own server", "broker target token tls-ca system serve build repo keep-server"},
 	{"session and output", "dry-run resume session label markdown explain no-explain no-report"},
 }

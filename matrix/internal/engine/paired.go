@@ -132,7 +132,7 @@ func (x *Engine) fitsBudget(cost, budget time.Duration) bool {
 }
 
 // checkBudget is called before each pair, and reports whether --budget leaves time for it.
-func (x *Engine) checkBudget(caseIndex, pair int) (more bool) {
+func (x *Engine) checkBudget(caseIndex, _ int) (more bool) {
 	unit := "pair"
 	if x.onlyScouts(caseIndex) {
 		return x.HasTimeFor(unit, x.Estimate().PairTime(caseIndex), x.Budget)
@@ -140,7 +140,7 @@ func (x *Engine) checkBudget(caseIndex, pair int) (more bool) {
 	if x.BlockPairs() > 1 {
 		unit = "server process"
 	}
-	return pair == x.FirstPair || x.HasTimeFor(unit, x.Estimate().PairTime(caseIndex)*time.Duration(x.BlockPairs()), x.Budget)
+	return x.HasTimeFor(unit, x.Estimate().PairTime(caseIndex)*time.Duration(x.BlockPairs()), x.Budget)
 }
 
 // checkMetrics returns an error if a benchmark case does not produce a metric that the verdict requires.

@@ -107,7 +107,7 @@ func (r *ranking) storeCapacities() error {
 
 // searchesGoOn is called before each round, and reports whether it is needed and fits into the budget.
 func (r *ranking) searchesGoOn(round int) bool {
-	return round == 0 || (r.unconfirmed() > 0 || !capacitiesAreClear(r.current())) && r.hasTimeForRound(r.searchBudget())
+	return (round == 0 || r.unconfirmed() > 0 || !capacitiesAreClear(r.current())) && r.hasTimeForRound(r.searchBudget())
 }
 
 // capacitiesAreClear reports whether further trials would change no rank, and no capacity by much.

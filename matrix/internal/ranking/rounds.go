@@ -140,7 +140,7 @@ func (r *ranking) fitsBudget(round int) bool {
 	if budget == 0 && r.x.Within == 0 && len(r.x.Spec.Looks) == 0 && round > rank.SureRounds(len(r.remaining())) {
 		budget = usualBudget
 	}
-	return round == engine.WarmUpPair || r.hasTimeForRound(budget)
+	return r.hasTimeForRound(budget)
 }
 
 func (r *ranking) hasTimeForRound(budget time.Duration) bool {

@@ -2,6 +2,7 @@ package run
 
 import (
 	"cmp"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/cli/caseflags"
+	"felix/internal/felix/settings"
 	"felix/internal/judge/absolute"
 	"felix/internal/plan/deployment"
 	"felix/internal/plan/omb"
@@ -33,6 +35,7 @@ type runOptions struct {
 	// What to measure.
 	grid   string   // name of a built-in grid, or path of a YAML file
 	set    []string // parameter overrides, such as "payload=0,256"
+	config string   // YAML file with settings of Felix; an absolute path once the flags are parsed
 	trials int      // measurements per cell; 0 means the grid's default
 	resume bool     // continue an earlier session instead of starting one
 	name   string   // the session to continue, as package lookup takes it
@@ -63,6 +66,7 @@ func newRunFlags(o *runOptions) *pflag.FlagSet {
 	f.StringVar(&o.grid, "grid", "", "built-in `GRID`, or YAML file (default: the case of the flags)")
 	f.StringArrayVar(&o.set, "set", nil, "set `FACTOR=LEVELS` in the whole grid, as payload=0,256; repeatable")
 	f.StringArrayVar(&o.Only, "only", nil, "measure only the cases with `FACTOR=LEVELS`; repeatable")
+	f.StringVar(&o.config, "config", "", "YAML `FILE` of settings")
 	f.IntVar(&o.trials, "trials", 0, "trials of every case (default: the number in the grid)")
 
 	o.DefineServerFlags(f)
@@ -151,7 +155,7 @@ func parseRun(args []string) (*runOptions, error) {
 	}
 	o.launch = strings.TrimSpace(o.launch)         // so that a blank command counts as empty
 	namesServer := !o.Target.IsZero() && !o.resume // with --resume, it only repeats a secret
-	if o.grid == "" && (len(o.set) > 0 || o.FirstCaseFlag() != "" || namesServer) {
+	if o.grid == "" && (len(o.set) > 0 || o.FirstCaseFlag() != "" || namesServer || o.config != "" && !o.resume) {
 		o.grid = defaultGrid
 	}
 	if err := o.checkValues(); err != nil {
@@ -163,10 +167,22 @@ func parseRun(args []string) (*runOptions, error) {
 	if err := o.CheckNotEmpty(); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(o.checkLaunch(), o.ReadCase(omb.SearchByRamp)); err != nil {
+	if err := cmp.Or(o.checkLaunch(), o.findConfig(), o.ReadCase(omb.SearchByRamp)); err != nil {
 		return nil, err
 	}
 	return o, o.checkSetOnce()
+}
+
+// findConfig checks that the file of --config can be read, and names it so that a trial finds it from any directory.
+func (o *runOptions) findConfig() (err error) {
+	if o.config == "" {
+		return nil
+	}
+	if _, err := settings.LayersFor(o.config, nil); err != nil {
+		return cli.Usagef("give a YAML file of settings with --config", "%w", err)
+	}
+	o.config, err = filepath.Abs(o.config)
+	return err
 }
 
 // allSet returns the values of --set, and what --launch implies.

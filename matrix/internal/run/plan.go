@@ -176,7 +176,7 @@ func (p *plan) writeDuration(w io.Writer) {
 			p.opts.Budget, p.dropped, p.trials)
 	}
 	if p.exceedsBudget() {
-		fmt.Fprintf(w, "budget     %v: will be exceeded, because one trial of every case takes about %s\n",
+		fmt.Fprintf(w, "budget     %v: leaves cases out, because one trial of every case takes about %s\n",
 			p.opts.Budget, duration)
 	}
 }

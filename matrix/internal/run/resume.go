@@ -36,6 +36,9 @@ func prepareResumed(c *cmd.Console, o *runOptions, requested *grid.Grid) (*runne
 	if o.Flags.Changed("keep-server") && max(1, o.KeepServer) != max(1, s.KeepServer) {
 		return nil, cmd.KeepsSettings("keep-server")
 	}
+	if o.config != "" && o.config != s.Config {
+		return nil, cmd.KeepsSettings("config")
+	}
 	if o.Label != "" && string(o.Label) != s.Label {
 		return nil, cmd.KeepsSettings("label")
 	}

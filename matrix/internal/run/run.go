@@ -76,7 +76,7 @@ type runner struct {
 	plan             *plan     // the trials that remained when this invocation began
 	progress         *progress
 	repeatsAnnounced bool // the message about repeating noisy trials has been printed
-	outOfTime        bool // an investigation has left out a trial for its budget
+	outOfTime        bool // a trial was left out that could not end within the budget
 }
 
 // checkGivenProgram lets a latencydemo that need not be built check every case.
@@ -190,7 +190,7 @@ func (r *runner) trialEnded(trial session.Done) {
 func (r *runner) stopRequested() bool { return r.session.Stop.Soft.Err() != nil }
 
 // summarise prints how many trials were valid, invalid or failed, and how many of them were noisy:
-// disturbed by other programs. It reports whether an interruption has left trials out.
+// disturbed by other programs. It reports whether trials are missing that the result needs.
 func (r *runner) summarise() (incomplete bool) {
 	r.design.Count(r.session.Done)
 	trials, attempts, failedAttempts := r.design.Totals()
@@ -208,8 +208,8 @@ func (r *runner) summarise() (incomplete bool) {
 	if recorded < planned {
 		r.Log(r.session.ResumeHint())
 	}
-	// Missing trials are a failure only after an interruption, not if the budget dropped them.
-	return r.stopRequested() && recorded < planned
+	// Trials that the budget has dropped are a failure only if they leave a case without any.
+	return r.stopRequested() && recorded < planned || r.outOfTime && len(r.design.Left(1)) > 0
 }
 
 // addNote adds text to the notes in session.json. If the write fails, the session stops and Run returns the error.
@@ -242,6 +242,19 @@ func (r *runner) checkBudget(next []session.Slot, repeats bool) bool {
 		r.dropTrials(trialNumbers(next)[0], needed)
 	}
 	return fits
+}
+
+// fitsBudget reports whether a trial can end within the budget. If not, it tells the user.
+func (r *runner) fitsBudget(s session.Slot) bool {
+	used, needed := time.Since(r.began), r.plan.timeFor([]session.Slot{s})
+	if r.outOfTime = r.opts.Budget > 0 && used+needed > r.opts.Budget; r.outOfTime {
+		text := fmt.Sprintf("budget %v: stopping, because %s are used and a trial of %s takes about %s",
+			r.opts.Budget, phrase.About(used), r.grid.Cells[s.Case].Name, phrase.About(needed))
+		r.Log(text)
+		r.progress.dropRest()
+		r.addNote(text)
+	}
+	return !r.outOfTime
 }
 
 // announceRepeats tells the user that noisy trials will be repeated, or that the budget leaves no time for the repeats.

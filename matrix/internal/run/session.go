@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"felix/internal/felix/settings"
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -74,7 +75,7 @@ func prepareNewRun(c *cmd.Console, o *runOptions, g *grid.Grid, source builds.So
 	}
 	trials := cmp.Or(o.trials, g.Trials)
 	s := o.NewSession(store.SessionKindGrid, "run", g.Name)
-	s.Trials = &trials
+	s.Trials, s.Config = &trials, o.config
 	s.Launch = strings.Fields(o.launch)
 	if !o.Flags.Changed("keep-server") {
 		keepAsAsked(s, g)
@@ -106,6 +107,9 @@ func newRunner(c *cmd.Console, o *runOptions, s *store.Session, g *grid.Grid) *r
 		// The processes of a trial run on several machines, and authenticate each other with a shared secret.
 		a.Env = []string{secret.ClusterTokenEnv + "=" + rand.Text()}
 	}
+	if s.Config != "" {
+		a.Env = append(a.Env, settings.ConfigEnv+"="+s.Config)
+	}
 	resumeArgs := slices.Concat([]string{s.Dir}, launchSecrets(s), cmd.MaskedFlags(o.target))
 	s.Limits = o.limits.Texts()
 	for _, l := range o.limits {
@@ -134,6 +138,7 @@ func newRunner(c *cmd.Console, o *runOptions, s *store.Session, g *grid.Grid) *r
 		Retries:     o.retries,
 		RepeatNoisy: o.repeatNoisy,
 		HasTime:     r.checkBudget,
+		Fits:        r.fitsBudget,
 	}
 	if s.Seed != nil {
 		r.design.Seed = *s.Seed

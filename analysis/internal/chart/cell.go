@@ -14,6 +14,7 @@ import (
 	"felix/internal/plan/casekey"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/runkind"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 )
@@ -29,7 +30,7 @@ type cell struct {
 	// ceiling compares the result with that of a minimal relay, such as "63% of relay". It is "" if
 	// the two were not compared.
 	ceiling string
-	// pooled holds the latencies of all valid trials together. It is empty without histograms.
+	// pooled holds the latencies of all valid trials together. It is empty without histograms, or if the case measures a rate.
 	pooled runrecord.Distribution
 }
 
@@ -42,17 +43,18 @@ func cellsOf(in *SessionData, skip func(name string, err error)) []cell {
 	for i := range in.Cells {
 		summary := &in.Cells[i]
 		name := cmp.Or(in.Names[summary.Key], summary.Key)
-		pooled, err := summary.EndToEnd()
-		if err != nil && !errors.Is(err, bycase.ErrNoHistograms) {
-			skip("distribution "+name, err)
-		}
 		c := cell{
 			MeasuredCase: summary,
 			source:       SourceOf(in.Name, &summary.Build, summary.HostName),
 			shape:        ShapeOf(&summary.Case.Case),
 			factors:      append(factorsOf(name, summary.Case.Payload), extraFactors[i]...),
 			ceiling:      ceilingLabel(ceilings[summary.ID]),
-			pooled:       pooled,
+		}
+		if c.metricKind().Panel == runkind.LatencyPanel {
+			var err error
+			if c.pooled, err = summary.EndToEnd(); err != nil && !errors.Is(err, bycase.ErrNoHistograms) {
+				skip("distribution "+name, err)
+			}
 		}
 		// A probe must never pass for the real broker, even if its name does not mention it.
 		if c.Case.Probe != workload.ProbeNone && c.level(probeFactor) == "" {

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"strings"
 
 	"felix/analysis/internal/input"
@@ -61,13 +62,11 @@ func (sr *Report) addChanges(p *Page) error {
 func (sr *Report) explainComparison() (*explain.Explanation, error) {
 	first := sr.sessions[0]
 	if len(sr.sessions) == 2 {
-		second := sr.sessions[1]
-		sides, err := input.ReadSingleStateSides(sr.resultsDir, []string{first.Label, second.Label}, load.SayNothing)
-		if err != nil {
+		base, head := sr.comparisons[0].Base, sr.comparisons[0].Head
+		if err := cmp.Or(input.RequireSingleState(base.Label, base), input.RequireSingleState(head.Label, head)); err != nil {
 			return nil, err
 		}
-		sides[0].Records, sides[1].Records = first.Records, second.Records // one copy of them is large enough
-		return why.OfSides(sr.resultsDir, sides[0], sides[1], load.SayNothing)
+		return why.OfSides(sr.resultsDir, base, head, load.SayNothing)
 	}
 	return why.Arms(sr.resultsDir, first.Session.Dir, load.SayNothing)
 }

@@ -106,7 +106,7 @@ var arithmeticRules = []struct {
 		func(m []string) bool { return m[3] != "" || readRounded(m[2]).low <= 0 },
 		"not significant: churn-p50 41.8 % higher [10.2, 85.4]",
 	}, {
-		figures(`too few trials to tell \([^)]*\): \S+ # % \w+( \[)?`),
+		figures(`too few trials to tell(?: \([^)]*\))?: \S+ # % \w+( \[)?`),
 		func(m []string) bool { return m[2] == "" },
 		"too few trials to tell (it needs 11 pairs): p99 164 % higher [127, 199]",
 	}, {
@@ -145,6 +145,8 @@ func plainOutput(t *testing.T, args ...string) string {
 	return strings.Join(strings.Fields(text), " ")
 }
 
+const noisySessions = 13
+
 // noisySession writes a comparison of one case on a drifting machine. The seed chooses the case, the pairs, the change and the noise.
 func noisySession(t *testing.T, seed int) (dir string) {
 	t.Helper()
@@ -152,6 +154,9 @@ func noisySession(t *testing.T, seed int) (dir string) {
 	c := []workload.Case{{Payload: 256}, {Payload: 256, System: workload.SystemNATS}, {Payload: 256, Batch: 64}}[seed%3]
 	c.Topology = workload.TopologySplit
 	pairs, further := 5+rng.IntN(12), 7*rng.IntN(2)
+	if seed == noisySessions-1 { // too few for any interval
+		pairs, further = 2, 0
+	}
 	change, noise := []float64{0.7, 0, 0.1, -0.4}[seed%4], 0.02+0.15*rng.Float64()
 
 	s := &store.Session{SessionID: sampleID(1, 0), Kind: store.SessionKindAB, StartedAt: time.Unix(1, 0)}
@@ -195,7 +200,6 @@ func noisySession(t *testing.T, seed int) (dir string) {
 func TestEveryLineAgreesWithItsFigures(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
-	const sessions = 12
 	checked := make([]int, len(arithmeticRules))
 	check := func(where, text string) {
 		for i, rule := range arithmeticRules {
@@ -206,7 +210,7 @@ func TestEveryLineAgreesWithItsFigures(t *testing.T) {
 			}
 		}
 	}
-	for seed := range sessions {
+	for seed := range noisySessions {
 		dir, estimates := noisySession(t, seed), map[string]rounded{}
 		for _, command := range []string{
 			"gate -v", "gate --format md", "gate --format junit", "gate --format github",

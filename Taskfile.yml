@@ -42,7 +42,7 @@ tasks:
       - {task: grid, vars: {GRID: quick}}
 
   perf:investigate:
-    desc: 'Changes one thing at a time, and ends with the levers and what is ruled out (-- FLAGS: of your case; -- NAME: the grid investigate/NAME)'
+    desc: 'Tries changes to a case, and ends with the levers, the harms and what is ruled out (-- FLAGS: of your case; -- NAME: the grid investigate/NAME)'
     deps: [build:measure]
     interactive: true
     cmds:

@@ -23,19 +23,24 @@ investigation:
     - tracing: {trace_every: 0}
     - pool: {client.publish_conn_pool: 2} # which latencydemo refuses
     - ring: {broker.log_capacity: 1024}   # as it is by default
+    - queue: {broker.subscriber_queue_capacity: 4096}
 `)
+	b.env = append(b.env, "FELIX_FANOUT_BATCH=1")
+	config := b.file("c.yml", "conn_recv_window: 768KiB\n") // which is valid only with the smaller window of a stream
 	dir := filepath.Join(b.dir, "s")
-	code, stdout, stderr := b.run("--grid", grid, "--transport-set", "gso=off", "--session-dir", dir, "--bin", racetest.Command(t, "latencydemo"))
+	code, stdout, stderr := b.run("--grid", grid, "--config", config, "--transport-set", "stream_recv_window=512KiB",
+		"--session-dir", dir, "--bin", racetest.Command(t, "latencydemo"))
 	if code != cmd.ExitOK {
 		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
 	}
-	wantMatch(t, stdout, `^no lever so far: of 2 suspects, 0 cannot gain 10 %, and 2 are open\n`)
-	wantMatch(t, stdout, `\nyour setting +without transport.gso=off +[\d.]+ +- +1  open\n`)
+	wantMatch(t, stdout, `^no lever so far: of 5 suspects, 1 cannot gain 10 %, and 4 are open\n`)
+	wantMatch(t, stdout, `(?s)\nyour settings +without broker.fanout_batch_size=1 .*\(FELIX_FANOUT_BATCH\).*conn_recv_window=768KiB.*stream_recv_window=512KiB`)
+	wantMatch(t, stdout, `\nruled out +queue: it used at most 1 place of 512 places\n`)
 	wantMatch(t, stdout, `\nrelay +the case has \d+ % of half a round trip through a relay, n=1\n`)
 	wantMatch(t, stdout, `\nnot tested  this case or its server does not let us vary pool\n`)
 
 	_, stdout, _ = b.run("--resume", dir, "--trials", "2")
-	wantMatch(t, stdout, `\ntracing +trace_every=0 +[\d.]+ +- +2  open\n`)
+	wantMatch(t, stdout, `\ntracing +trace_every=0 [^a-z]+ 2  open\n`)
 
 	out, err := exec.CommandContext(t.Context(), racetest.Command(t, "analysis"), "report", dir).CombinedOutput()
 	if err != nil || strings.Contains(string(out), "no record of") { // of the suspects that were left out
@@ -45,13 +50,14 @@ investigation:
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantMatch(t, string(page), `(?s)<h1[^>]*>No lever so far.*data-kind="suspects".*<td>without transport.gso=off</td>.*up to 2 of each suspect`)
+	wantMatch(t, string(page), `(?s)<h1[^>]*>No lever so far.*data-kind="suspects".*<td>without broker.fanout_batch_size=1 .*up to 2 pairs for each change`)
 }
 
 func TestInvestigationRefusesWhatItCannotDo(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct{ flag, value, want string }{
 		{"--set", "payload=256,4096", "an investigation is about one case"},
+		{"--allow-undersized", "--batch=64", "--allow-undersized cannot be used with an investigation"},
 		{"--repeat-noisy", "1", "--repeat-noisy cannot be used with an investigation"},
 	} {
 		code, _, stderr := newBench(t).run("--grid", "investigate/suspects", tt.flag, tt.value, "--dry-run")

@@ -4,6 +4,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 
 	"felix/internal/machine/lock"
 	"felix/internal/machine/sentinel"
@@ -42,13 +43,18 @@ type Arm struct {
 	// is nil, Grid has all its cases from the start.
 	AtRate func(rate float64) workload.PlannedCase
 
+	without   []string       // the variables that Environ leaves out
 	caseByKey map[string]int // cache for findCase: case key -> index in Grid.Cells; nil = must be rebuilt
 }
 
 // Environ returns the environment of the arm's trials. It tells latencydemo that this process holds
 // the machine's lock.
 func (a *Arm) Environ(ofSession ...string) []string {
-	return slices.Concat(os.Environ(), []string{lock.HeldEnv + "=" + lock.Held}, ofSession, a.Env)
+	all := slices.Concat(os.Environ(), []string{lock.HeldEnv + "=" + lock.Held}, ofSession, a.Env)
+	return slices.DeleteFunc(all, func(variable string) bool {
+		name, _, _ := strings.Cut(variable, "=")
+		return slices.Contains(a.without, name)
+	})
 }
 
 // targetArgs returns the flags that name the server of a case.

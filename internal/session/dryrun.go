@@ -13,6 +13,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/cli/failures"
+	"felix/internal/felix/settings"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/session/builds"
@@ -52,6 +53,20 @@ func (a *Arm) AddCase(ctx context.Context, c workload.PlannedCase) error {
 		a.Grid.Cells, a.Plans, a.caseByKey = append(a.Grid.Cells, c), append(a.Plans, p), nil
 	}
 	return err
+}
+
+// UsualConfig returns the settings that a case of Felix would have if the user had given none by flags, variables or a file.
+func (a *Arm) UsualConfig(ctx context.Context, c workload.PlannedCase) (runrecord.Config, error) {
+	c.Case.BrokerSet, c.Case.ClientSet, c.Case.TransportSet = nil, nil, nil
+	bare := a.Copy()
+	bare.without = []string{settings.ConfigEnv}
+	for _, k := range settings.Keys() {
+		if !strings.HasPrefix(k.Name, "auth_") { // a running server needs its login
+			bare.without = append(bare.without, k.Env)
+		}
+	}
+	p, err := bare.plan(ctx, &c)
+	return p.Config, err
 }
 
 const maxConcurrentDryRuns = 2

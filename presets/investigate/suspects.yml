@@ -1,7 +1,8 @@
 why: >-
-  Which single change makes this case faster, and which ones are ruled out.
-trials: 20
-sizes: {duration: 500ms, warmup: 200ms, allow_undersized: true}
+  Which change makes this case faster, which harms it, and which ones are ruled out.
+trials: 60
+# The duration is that of a trial in slices. A latency gets a second, and any other rate its automatic length.
+sizes: {duration: 300ms, warmup: 200ms}
 blocks:
   - why: The case, unless flags describe another.
     base: {payload: 4096, batch: 64}
@@ -26,6 +27,7 @@ investigation:
     # The least of these three limits ends a frame.
     - frames: {broker.event_batch_max_bytes: 1MiB, broker.event_batch_max_events: 256, broker.fanout_batch_size: 256}
     - bytes under way: {client.publish_inflight_bytes: 1MiB}
+    - receive gate: {transport.recv_gate_bytes: 60KiB}
     - publisher's queue: {client.publish_inflight_bytes: 16MiB, client.publish_queue_depth: 256}
     - ingress queue: {broker.pub_conn_inflight_bytes: 64MiB, broker.pub_queue_depth: 256}
     - subscriber's queue: {broker.subscriber_queue_capacity: 4096}
@@ -38,5 +40,12 @@ investigation:
     - packet size: {transport.packet_size: 1452}
     - offload: {transport.gso: "off", transport.gro: "off"}
     - tracing: {trace_every: 0}
+  # The changes of a group point the same way, so that one cannot hide another. The other suspects can harm, and go alone.
+  groups:
+    more in parallel: [publishers, streams, connections]
+    less work: [frames, replay ring, packet size, tracing]
+    less under way: [bytes under way, receive gate]
+    more room: [publisher's queue, ingress queue, subscriber's queue, writer's queue, receiver's queue, stream window,
+      connection window, socket buffers]
   fixed_in_quic: [the frequency of ACKs, the congestion window, pacing, packets above 1452 B, a collapse of the MTU,
     the copy in each read, I/O threads]

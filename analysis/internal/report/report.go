@@ -15,7 +15,7 @@ import (
 	"felix/analysis/internal/view"
 	"felix/internal/cli"
 	"felix/internal/judge/bycase"
-	"felix/internal/judge/effect"
+	"felix/internal/judge/suspect"
 	"felix/internal/record/store"
 	"felix/internal/small/phrase"
 )
@@ -32,7 +32,7 @@ type Report struct {
 	// the versions that the session measured. For any other single session, it is empty.
 	comparisons []*compare.Comparison
 
-	investigation *effect.Investigation // nil unless the report is of one
+	investigation *suspect.Investigation // nil unless the report is of one
 }
 
 // Load reads and compares the named sessions. If names is empty, it reads the newest session.

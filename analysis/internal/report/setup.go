@@ -90,7 +90,7 @@ func trialsPerCellText(s *store.Session) string {
 	if s.Trials == nil {
 		return ""
 	}
-	most := phrase.Either(s.Grid != nil && s.Grid.Adaptive, "up to %d of each suspect", "%d of each case")
+	most := phrase.Either(s.Grid != nil && s.Grid.Adaptive, "up to %d pairs for each change", "%d of each case")
 	return fmt.Sprintf(most, *s.Trials) + ", each in a fresh process"
 }
 

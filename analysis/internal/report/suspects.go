@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"strings"
 
-	"felix/internal/judge/effect"
+	"felix/internal/judge/suspect"
 	"felix/internal/show/table"
 )
 
 // addSuspects puts the result of an investigation at the top of its page, in place of what is said of other grids.
-func addSuspects(p *Page, r *effect.Investigation) {
+func addSuspects(p *Page, r *suspect.Investigation) {
 	p.Verdict = strings.TrimSuffix(asSentence(withSymbols(table.SuspectsHeadline(r))), ".")
-	p.Trust = "Each suspect changes one thing, and is compared with the unchanged case in n rounds. A lever was confirmed by fresh trials."
+	p.Trust = table.SuspectsLegend(r)
 	for _, remark := range table.SuspectsRemarks(r) {
 		text := remark.Text
 		if !remark.Command {

@@ -1,4 +1,4 @@
-// Package effect says what each factor of a grid does to the main figure of its cases, and what each suspect of an investigation does.
+// Package effect says what each factor of a grid does to the main figure of its cases.
 //
 // A pair is two trials of one round, of cases that differ only in the factor. An Effect pools the pairs of all such cases. Tables,
 // "analysis compare --by" and the answers to a grid's questions all take their ratios from Rounds.

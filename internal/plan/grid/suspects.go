@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
 	"felix/internal/small/phrase"
 )
@@ -15,15 +16,22 @@ import (
 type Investigation struct {
 	Suspects []Suspect `json:"suspects"`
 	Relay    int       `json:"relay,omitempty"` // the cell that has a relay in place of the broker; 0 if there is none
-	// Planned is the number of cells with which the session began. Later ones have several levers together.
+	// Planned is the number of cells with which the session began. Later ones undo what a dry run has shown, or have
+	// several suspects together.
 	Planned int           `json:"planned"`
 	Budget  time.Duration `json:"budget_ns,omitempty"`
 	// Brief says that the length of a trial is the grid's choice and not the user's, so that it may grow.
 	Brief bool `json:"brief,omitempty"`
+	// InPairs is false in stored sessions that have rounds of one trial of the case and one each of several suspects.
+	InPairs bool `json:"in_pairs,omitempty"`
+	// Retries is the number of pairs in a row that may lack a figure before their comparison is given up.
+	Retries int `json:"retries,omitempty"`
+	// Refused has the keys of the cases that latencydemo cannot run.
+	Refused []string `json:"refused,omitempty"`
 
 	Inapplicable []string `json:"inapplicable,omitempty"`  // the suspects that this case or its server does not let us vary
 	FixedInQUIC  []string `json:"fixed_in_quic,omitempty"` // what no case can vary
-	ServerArgs   []string `json:"server_args,omitempty"`   // the flags that name the user's server, without its secrets
+	ServerArgs   []string `json:"server_args,omitempty"`   // the flags that name the user's server and file of settings, without secrets
 }
 
 // Suspect is one change of the case of an Investigation.
@@ -33,6 +41,58 @@ type Suspect struct {
 	// Undoes says that Change is what the user has set, and that the cell goes without it.
 	Undoes bool `json:"undoes,omitempty"`
 	Cell   int  `json:"cell"`
+
+	Group   string `json:"group,omitempty"`   // the suspects of a group are first tried together
+	Source  string `json:"source,omitempty"`  // the variable or file by which the user has set it
+	Counter string `json:"counter,omitempty"` // what has ruled it out without a trial
+}
+
+// The name and the group of the suspects that undo a change of the user.
+const (
+	undoName  = "your setting"
+	undoGroup = "your settings"
+)
+
+// Undo makes it a suspect that the user has given a setting of Felix a level in place of the usual one. source is "" for a flag.
+// The cell names the usual level, because a flag overrides every other source.
+func (g *Grid) Undo(factor, level, usual, source string) (s Suspect, cell workload.PlannedCase, err error) {
+	cell = g.Cells[0]
+	cell.Name = workload.Word(factor, usual)
+	if cell.Case, err = cell.Case.Resolve(); err == nil { // which gives it settings of its own
+		err = cell.Set(factor, usual)
+	}
+	if err == nil {
+		cell.Case, err = cell.Case.Resolve()
+	}
+	return Suspect{Name: undoName, Group: undoGroup, Change: []string{workload.Word(factor, level)}, Undoes: true, Source: source}, cell, err
+}
+
+// ForSlices returns head with a saturating load in place of a flood of Felix, if it and the unchanged case can then run in slices.
+func (g *Grid) ForSlices(head workload.PlannedCase) workload.PlannedCase {
+	saturating, ok := saturated(head)
+	ok = ok && g.Investigation.InPairs
+	if _, baseToo := saturated(g.Cells[0]); ok && baseToo && runsize.Slices(head.Sizes.Duration) == runsize.Slices(g.Cells[0].Sizes.Duration) {
+		return saturating
+	}
+	return head
+}
+
+// BaseOf returns the unchanged case under the load of head.
+func (g *Grid) BaseOf(head *workload.PlannedCase) workload.PlannedCase {
+	if base, ok := saturated(g.Cells[0]); ok && head.Case.Load == base.Case.Load {
+		return base
+	}
+	return g.Cells[0]
+}
+
+func saturated(c workload.PlannedCase) (_ workload.PlannedCase, inSlices bool) {
+	if c.Case.Load != workload.LoadFlood || c.Case.System != workload.SystemFelix || c.Sizes.Total > 0 {
+		return c, false
+	}
+	var err error
+	c.Name, c.Case.Load = c.Name+" load=saturate", workload.LoadSaturate
+	c.Case, err = c.Case.Resolve()
+	return c, err == nil && runsize.CanSlice(&c.Case)
 }
 
 // PlannedCells returns the cells that Digest covers.
@@ -56,7 +116,7 @@ func (g *Grid) addSuspects() error {
 	}
 	base := &g.Cells[0]
 	base.Name = "suspect=none"
-	inv := &Investigation{Budget: s.investigation.budget, Brief: s.fitSizes(base)}
+	inv := &Investigation{Budget: s.investigation.budget, Brief: s.fitSizes(base), InPairs: true}
 	g.Investigation = inv
 	if base.Case.System == workload.SystemFelix {
 		inv.FixedInQUIC = s.investigation.fixedInQUIC
@@ -66,14 +126,17 @@ func (g *Grid) addSuspects() error {
 			continue
 		}
 		if cell, _, ok := s.changedCase(g.Cells[0], []assignment{{factor: l.Factor, level: defaultLevel}}); ok {
-			g.addSuspect(Suspect{Name: "your setting", Change: []string{workload.Word(l.Factor, l.Text)}, Undoes: true}, cell)
+			g.addSuspect(Suspect{Name: undoName, Group: undoGroup, Change: []string{workload.Word(l.Factor, l.Text)}, Undoes: true}, cell)
 		}
 	}
 	for _, row := range s.investigation.suspects {
 		cell, words, ok := s.changedCase(g.Cells[0], row.changes)
+		if ok && inv.Brief && cell.Case.Key() == g.Cells[0].Case.Key() && cell.Sizes.Duration == 0 {
+			continue // only a length that the user has chosen is a suspect
+		}
 		// A suspect may change how fast the work is done, but not what a publisher waits for.
 		if base := &g.Cells[0].Case; ok && cell.Case.Acks == base.Acks && cell.Case.Load == base.Load {
-			g.addSuspect(Suspect{Name: row.name, Change: words}, cell)
+			g.addSuspect(Suspect{Name: row.name, Group: s.investigation.groupOf[row.name], Change: words}, cell)
 		} else if base.System == workload.SystemFelix || !slices.ContainsFunc(row.changes, isOfFelix) {
 			inv.Inapplicable = append(inv.Inapplicable, row.name)
 		}
@@ -109,7 +172,9 @@ func (s *gridSpec) stated() []Level {
 
 // fitSizes takes back those of the file's short sizes that do not suit the case. It reports whether the file's duration stays.
 func (s *gridSpec) fitSizes(c *workload.PlannedCase) (brief bool) {
-	const leastPublishes = 50 // for a median
+	const leastPublishes = 50        // for a median
+	const leastForTail = time.Second // in which two trials that take turns each have the samples for a p99
+	c.Sizes.AllowUndersized = false
 	given := func(key string) bool {
 		return slices.ContainsFunc(s.stated(), func(l Level) bool { return l.Factor == key })
 	}
@@ -126,7 +191,9 @@ func (s *gridSpec) fitSizes(c *workload.PlannedCase) (brief bool) {
 		return false
 	case c.Case.Rate > 0:
 		needed := seconds(leastPublishes * float64(c.Case.Batch) / c.Case.Rate).Round(time.Millisecond)
-		c.Sizes.Duration = max(c.Sizes.Duration, needed)
+		c.Sizes.Duration = max(c.Sizes.Duration, needed, leastForTail)
+	case !c.Case.MeasuresThroughput():
+		c.Sizes.Duration = max(c.Sizes.Duration, leastForTail)
 	}
 	return true
 }

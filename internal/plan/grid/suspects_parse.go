@@ -1,6 +1,7 @@
 package grid
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,11 +21,14 @@ import (
 //	  - threads: {procs: 2}         # a name, and what it changes
 //	  - batches: {batch: x4}        # a multiple of the level of the case
 //	  - length: {duration: default}
+//	groups:                         # of suspects that point the same way, and are first tried together
+//	  more work at once: [threads, batches]
 //	fixed_in_quic: [pacing]         # what nobody can vary in Felix
 type investigationSpec struct {
 	budget      time.Duration
 	undo        []string
 	suspects    []suspectSpec
+	groupOf     map[string]string // by the name of a suspect
 	fixedInQUIC []string
 }
 
@@ -44,7 +48,7 @@ func multipleIn(level string) (times int, ok bool) {
 }
 
 func (d document) parseInvestigation(top entry, valid Levels) (*investigationSpec, error) {
-	entries, err := d.mapping(top.value, top.key, []string{"budget", "undo", "suspects", "fixed_in_quic"})
+	entries, err := d.mapping(top.value, top.key, []string{"budget", "undo", "suspects", "groups", "fixed_in_quic"})
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +71,34 @@ func (d document) parseInvestigation(top entry, valid Levels) (*investigationSpe
 	if spec.suspects == nil {
 		return nil, d.errorAt(top.value, "see presets/investigate/suspects.yml", "investigation: want the key suspects")
 	}
-	return spec, nil
+	if i := slices.IndexFunc(entries, func(e entry) bool { return e.key == "groups" }); i >= 0 {
+		err = d.parseGroups(entries[i], spec)
+	}
+	return spec, err
+}
+
+func (d document) parseGroups(top entry, spec *investigationSpec) error {
+	groups, err := d.mapping(top.value, top.key, nil)
+	if err != nil {
+		return err
+	}
+	spec.groupOf = map[string]string{}
+	for _, group := range groups {
+		_, err := d.parseTexts(group, func(name string) error {
+			if !slices.ContainsFunc(spec.suspects, func(s suspectSpec) bool { return s.name == name }) {
+				return fmt.Errorf("no suspect is called %q", name)
+			}
+			if other, taken := spec.groupOf[name]; taken {
+				return fmt.Errorf("%q is in the group %q already", name, other)
+			}
+			spec.groupOf[name] = group.key
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (d document) parseBudget(e entry) (time.Duration, error) {

@@ -51,20 +51,20 @@ func TestSuspectsFollowTheCase(t *testing.T) {
 		want   outline
 	}{
 		"the default": {grid.Choice{},
-			outline{brief, "duration=default; procs=1; procs=2; streams=4; batch=256; " + felix + "; probe=relay", "", true}},
+			outline{brief, "procs=1; procs=2; streams=4; batch=256; " + felix + "; probe=relay", "", true}},
 		"the user's settings come first": {grid.Choice{Flags: []grid.Level{level("transport.gso", "off"), level("fanout", "2")}, Set: []string{"procs=2"}},
-			outline{brief, "transport.gso=default; procs=default; duration=default; procs=1; streams=4; batch=256; broker.log_capacity=16; " +
+			outline{brief, "transport.gso=default; procs=default; procs=1; streams=4; batch=256; broker.log_capacity=16; " +
 				"transport.gro=off; probe=relay", "", true}},
 		"a latency stays one": {grid.Choice{Flags: []grid.Level{level("batch", "1")}},
-			outline{brief, "duration=default; procs=1; procs=2; streams=4; " + felix + "; probe=echo-relay", "batches", true}},
+			outline{"--duration 1s --warmup 200ms", "procs=1; procs=2; streams=4; " + felix + "; probe=echo-relay", "batches", true}},
 		"a low rate needs time": {grid.Choice{Flags: []grid.Level{level("batch", "1"), level("rate", "10")}},
-			outline{"--duration 5s --warmup 200ms", "duration=default; procs=1; procs=2; streams=4; " + felix, "batches", true}},
+			outline{"--duration 5s --warmup 200ms", "procs=1; procs=2; streams=4; " + felix, "batches", true}},
 		"the user's total": {grid.Choice{Flags: []grid.Level{level("total", "90000")}},
 			outline{"--total 90000 --warmup 200ms", "procs=1; procs=2; streams=4; batch=256; " + felix + "; probe=relay", "", false}},
 		"another system": {grid.Choice{Flags: []grid.Level{level("system", "nats")}},
-			outline{"--duration 500ms", "duration=default; procs=1; procs=2; streams=4; batch=256", "", true}},
+			outline{"--duration 500ms", "procs=1; procs=2; streams=4; batch=256", "", true}},
 		"a running server is not changed": {grid.Choice{Server: &grid.Server{Running: true, Systems: []workload.System{workload.SystemFelix}}},
-			outline{brief, "duration=default; streams=4; batch=256; transport.gso=off transport.gro=off", "threads; threads; ring", true}},
+			outline{brief, "streams=4; batch=256; transport.gso=off transport.gro=off", "threads; threads; ring", true}},
 	} {
 		g := investigationOf(t, tt.choice)
 		var names []string
@@ -118,6 +118,8 @@ func TestBadInvestigations(t *testing.T) {
 		{"{procs: 1}", "{}", "g.yml:8: threads: the suspect changes nothing"},
 		{"{procs: 1}", "{topology: x4}", "g.yml:8: threads: topology"},
 		{"undo: [procs]", "undo: [prcs]", "g.yml:5: undo: unknown factor"},
+		{"undo: [procs]", "groups: {a: [rng]}", `g.yml:5: a: no suspect is called "rng"`},
+		{"undo: [procs]", "groups: {a: [ring], b: [ring]}", `g.yml:5: b: "ring" is in the group "a" already`},
 		{"undo: [procs]", "budget: soon", `g.yml:5: budget "soon"`},
 		{"base: {payload: 4096, batch: 64}", "factors: {payload: [64, 128]}", "an investigation is about one case"},
 	} {

@@ -10,7 +10,7 @@ import (
 )
 
 // Together returns the case of the investigation with the changes of several suspects, and those that it has taken. It passes over
-// a suspect that contradicts an earlier one, or adds nothing to them.
+// a suspect that contradicts an earlier one.
 //
 // It works on the resolved cells, because a stored grid has nothing else.
 func (g *Grid) Together(suspects []Suspect) (together workload.PlannedCase, taken []Suspect) {
@@ -24,7 +24,7 @@ func (g *Grid) Together(suspects []Suspect) (together workload.PlannedCase, take
 			continue
 		}
 		var err error
-		if next.Case, err = next.Case.Resolve(); err != nil || next.Key() == together.Key() {
+		if next.Case, err = next.Case.Resolve(); err != nil {
 			continue
 		}
 		together, taken, names = next, append(taken, s), append(names, cell.Name)
@@ -35,9 +35,9 @@ func (g *Grid) Together(suspects []Suspect) (together workload.PlannedCase, take
 
 // mergeFields gives into the fields in which changed differs from base. It fails if into has a third value in one of them.
 func mergeFields[T workload.Case | workload.Sizes](into *T, base, changed T) (ok bool) {
-	equal := func(a, b reflect.Value) bool { return reflect.DeepEqual(a.Interface(), b.Interface()) }
+	equal := func(a, b reflect.Value) bool { return reflect.DeepEqual(a.Addr().Interface(), b.Addr().Interface()) }
 	for i := range reflect.TypeFor[T]().NumField() {
-		field, was, is := reflect.ValueOf(into).Elem().Field(i), reflect.ValueOf(base).Field(i), reflect.ValueOf(changed).Field(i)
+		field, was, is := reflect.ValueOf(into).Elem().Field(i), reflect.ValueOf(&base).Elem().Field(i), reflect.ValueOf(&changed).Elem().Field(i)
 		settings, areSettings := reflect.TypeAssert[*map[string]string](field.Addr())
 		switch {
 		case equal(was, is):

@@ -10,26 +10,29 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"felix/internal/judge/bycase"
-	"felix/internal/judge/contrast"
-	"felix/internal/judge/effect"
+	"felix/internal/judge/pairing"
+	"felix/internal/judge/suspect"
 	"felix/internal/plan/grid"
+	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
+	"felix/internal/small/optional"
+	"felix/internal/small/phrase"
 	"felix/internal/testkit/casetest"
 	"felix/internal/testkit/racetest"
 	"felix/presets"
 )
 
-// laboratory runs investigate/suspects in simulated time. A trial takes its duration and half a second.
+// laboratory runs investigate/suspects in simulated time. A trial takes 1.2 s.
 type laboratory struct {
 	speed func(c *workload.PlannedCase) float64 // 1 is the usual; nil if all cases are equal
 	edit  func(c *workload.PlannedCase, r *runrecord.Record)
 	noise float64 // the standard deviation of the logarithm of a trial
 	// moody gives the machine a slow state that comes and goes, and makes one trial in twenty wild.
-	moody bool
+	moody   bool
+	refuses func(c *workload.PlannedCase) bool
 
 	arm    *session.Arm
 	random *rand.Rand
@@ -46,41 +49,40 @@ func (l *laboratory) open(t *testing.T, seed uint64, flags ...grid.Level) *labor
 	if err != nil {
 		t.Fatal(err)
 	}
-	l.arm, l.random = &session.Arm{Grid: g}, rand.New(rand.NewPCG(seed, 7))
+	g.Investigation.Retries = 2
+	l.arm, l.random = &session.Arm{Name: pairing.Head, Grid: g}, rand.New(rand.NewPCG(seed, 7))
 	return l
 }
 
 // run goes on with a new design, as a resumed session does.
-func (l *laboratory) run(budget time.Duration) *effect.Investigation {
-	g := l.arm.Grid
-	planned := func(t session.Trial) *workload.PlannedCase {
-		c := g.Cells[t.Case]
-		if t.Sizes != nil {
-			c.Sizes = *t.Sizes
-		}
-		return &c
-	}
-	takes := func(trials ...session.Trial) (sum time.Duration) {
-		for _, t := range trials {
-			if sum += planned(t).Sizes.Duration + time.Second/2; planned(t).Sizes.Duration == 0 {
-				sum += 2 * time.Second
-			}
-		}
-		return sum
-	}
+func (l *laboratory) run(budget time.Duration) *suspect.Investigation {
+	const trialTime = 1200 * time.Millisecond
+	g, base := l.arm.Grid, &session.Arm{Name: pairing.Base, Grid: &grid.Grid{}}
 	d := &Suspects{
-		Arm: l.arm, Trials: g.Trials, Retries: 2, Seed: l.random.Uint64(),
-		HasTime: func(trials []session.Trial) bool { return takes(trials...) <= budget },
-		Add: func(c workload.PlannedCase) bool {
-			g.Cells = append(g.Cells, c)
-			return true
+		Head: l.arm, Base: base, Pairs: g.Trials, Seed: l.random.Uint64(),
+		InTurns: func(cell int) bool { return session.TakeTurns(&base.Grid.Cells[cell], &g.Cells[cell]) },
+		HasTime: func(trials []session.Trial) bool { return time.Duration(len(trials))*trialTime <= budget },
+		Admit: func(c workload.PlannedCase) (int, bool) {
+			if l.refuses != nil && l.refuses(&c) {
+				g.Investigation.Refused = append(g.Investigation.Refused, c.Key())
+				return 0, false
+			}
+			if g.CellOf(c.Key()) < 0 {
+				g.Cells = append(g.Cells, c)
+			}
+			return g.CellOf(c.Key()), true
 		},
 	}
-	for t, more := d.Next(l.done); more; t, more = d.Next(l.done) {
-		budget -= takes(t)
-		l.done = append(l.done, session.Done{Trial: t, Record: l.measure(planned(t), t.Slot.Trial)})
+	for first, more := d.Next(l.done); more; first, more = d.Next(l.done) {
+		for _, t := range append([]session.Trial{first}, first.Others...) {
+			c := t.Arm.Grid.Cells[t.Case]
+			c.Sizes = optional.Or(t.Sizes, c.Sizes)
+			r := l.measure(&c, t.Slot.Trial)
+			r.Arm, r.Pair = &t.Arm.Name, &t.Pair
+			budget, l.done = budget-trialTime, append(l.done, session.Done{Trial: t, Record: r})
+		}
 	}
-	return effect.Investigate(g, bycase.Group(session.RecordsOf(l.done)))
+	return suspect.Investigate(g, session.RecordsOf(l.done))
 }
 
 func (l *laboratory) measure(c *workload.PlannedCase, round int) *runrecord.Record {
@@ -120,107 +122,129 @@ func speeds(factors map[string]float64) func(*workload.PlannedCase) float64 {
 	}
 }
 
-func changesWith(r *effect.Investigation, v contrast.Finding) (changes []string) {
+func changesWith(r *suspect.Investigation, v suspect.Verdict) (changes []string) {
 	for _, row := range r.With(v) {
-		changes = append(changes, strings.Join(row.Change, " "))
+		changes = append(changes, strings.Join(phrase.Each(row.Suspects, func(s grid.Suspect) string { return strings.Join(s.Change, " ") }), " "))
 	}
 	return changes
 }
 
-var withoutOffload = grid.Level{Factor: "transport.gso", Text: "off"}
+func flags(words ...string) (levels []grid.Level) {
+	for _, word := range words {
+		factor, text, _ := strings.Cut(word, "=")
+		levels = append(levels, grid.Level{Factor: factor, Text: text})
+	}
+	return levels
+}
 
 func TestSuspectsAreDecided(t *testing.T) {
-	for name, flags := range map[string][]grid.Level{"rate": {withoutOffload}, "latency": {withoutOffload, {Factor: "batch", Text: "1"}}} {
+	racetest.Heavy(t)
+	for _, batch := range []string{"batch=64", "batch=1"} {
 		l := laboratory{noise: 0.015, speed: speeds(map[string]float64{
-			"transport.gso=off": 0.5, "procs=2": 1.3, "procs=1": 1.17, "topology=split": 1.04, "broker.core_shards=2": 0.7,
+			"transport.gso=off": 0.5, "procs=2": 1.3, "broker.log_capacity=16": 1.2, "topology=split": 1.02, "broker.core_shards=2": 0.6,
 		})}
-		r := l.open(t, 1, flags...).run(10 * time.Minute)
-		if diff := cmp.Diff([]string{"transport.gso=off", "procs=2", "procs=1"}, changesWith(r, contrast.Better)); diff != "" {
-			t.Fatalf("%s: levers (-want +got):\n%s", name, diff)
+		r := l.open(t, 1, flags("payload=4096", batch, "transport.gso=off")...).run(10 * time.Minute)
+		got := [][]string{changesWith(r, suspect.Lever), changesWith(r, suspect.Harms), changesWith(r, suspect.Open)}
+		want := [][]string{{"transport.gso=off", "procs=2", "broker.log_capacity=16"}, {"broker.core_shards=2"}, nil}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Fatalf("%s: levers, harms and what is open (-want +got):\n%s", batch, diff)
 		}
-		if open := changesWith(r, contrast.Unclear); open != nil || r.Relay.N != 5 || len(l.done) > 220 {
-			t.Errorf("%s: %d trials, of which %d of the relay, leave %v open", name, len(l.done), r.Relay.N, open)
+		if r.Relay.Against.Pairs != 6 || len(l.done) > 240 {
+			t.Errorf("%s: %d trials, and %d pairs of the relay", batch, len(l.done), r.Relay.Against.Pairs)
 		}
-		if both := r.Together; both.Levers != 2 || !both.Against.Enough || math.Abs(effect.Gain(both.Against)-2.6) > 0.1 {
-			t.Errorf("%s: %d levers together gain %.2f, want 2 and 2.6", name, both.Levers, effect.Gain(both.Against))
+		if all := r.Together; len(all.Suspects) != 3 || !all.Against.Enough || math.Abs(suspect.Gain(all.Against)-3.12) > 0.1 {
+			t.Errorf("%s: %d levers together gain %.2f, want 3 and 3.12", batch, len(all.Suspects), suspect.Gain(all.Against))
 		}
 		if trials := len(l.done); l.run(time.Minute) != nil && len(l.done) != trials {
-			t.Errorf("%s: a finished investigation goes on when it is resumed", name)
+			t.Errorf("%s: a finished investigation goes on when it is resumed", batch)
 		}
 	}
 }
 
-// The trial that has selected a lever has no part in its ratio, and alone makes no lever.
-func TestSuspectsNeedFreshTrials(t *testing.T) {
-	for later, want := range map[float64]contrast.Finding{1: contrast.Same, 1.3: contrast.Better} {
-		looked := false
-		l := laboratory{noise: 0.01, speed: func(c *workload.PlannedCase) float64 {
-			if c.Name != "procs=2" {
+func TestSuspectsNameTheUsersSettings(t *testing.T) {
+	racetest.Heavy(t)
+	const small, smaller = "transport.conn_recv_window=768KiB", "transport.stream_recv_window=512KiB"
+	has := func(c *workload.PlannedCase, word string) bool { return slices.Contains(strings.Fields(c.Key()), word) }
+	for name, tt := range map[string]struct {
+		laboratory
+		set  []string
+		want string
+	}{
+		"one of four": {
+			laboratory{speed: speeds(map[string]float64{"transport.gso=off": 0.75})},
+			[]string{"broker.log_capacity=8", "transport.gro=off", "transport.gso=off", "transport.packet_size=1300"}, "transport.gso=off",
+		},
+		"two that are valid only together": {
+			laboratory{
+				speed:   speeds(map[string]float64{smaller: 0.75}),
+				refuses: func(c *workload.PlannedCase) bool { return has(c, small) && !has(c, smaller) },
+			},
+			[]string{small, smaller}, small + " " + smaller,
+		},
+		"one that slices cancel": {
+			laboratory{speed: func(c *workload.PlannedCase) float64 {
+				if has(c, "load=flood") && has(c, "client.publish_inflight_bytes=1GiB") {
+					return 0.75
+				}
 				return 1
+			}},
+			[]string{"client.publish_inflight_bytes=1GiB"}, "client.publish_inflight_bytes=1GiB",
+		},
+	} {
+		for seed := range uint64(3) {
+			l := tt.laboratory
+			l.noise = 0.03
+			r := l.open(t, seed, flags(append([]string{"payload=4096", "batch=64"}, tt.set...)...)...).run(150 * time.Second)
+			if got := changesWith(r, suspect.Lever); len(got) == 0 || got[0] != tt.want {
+				t.Errorf("%s, seed %d: the levers are %q", name, seed, got)
 			}
-			if !looked {
-				looked = true
-				return 3
-			}
-			return later
-		}}
-		r := l.open(t, 2).run(10 * time.Minute)
-		row := r.Rows[slices.IndexFunc(r.Rows, func(row effect.Suspect) bool { return row.Change[0] == "procs=2" })]
-		if row.Gains != want || row.Against.High > 1.08*later {
-			t.Errorf("3, and then %v: %s at %s, want %s", later, row.Gains, row.Against, want)
 		}
 	}
 }
 
-func TestSuspectsNameTheUsersSettingWithinAMinute(t *testing.T) {
-	for seed := range uint64(10) {
-		l := laboratory{noise: 0.04, speed: speeds(map[string]float64{"transport.gso=off": 0.75})}
-		if got := changesWith(l.open(t, seed, withoutOffload).run(time.Minute), contrast.Better); !slices.Equal(got, []string{"transport.gso=off"}) {
-			t.Errorf("seed %d: the levers are %v", seed, got)
+func TestSuspectsHaveALeverForTheTail(t *testing.T) {
+	l := laboratory{noise: 0.02, edit: func(c *workload.PlannedCase, r *runrecord.Record) {
+		if c.Level("broker.log_capacity") == "16" {
+			*r.Latency.EndToEnd.P99Ns /= 2
 		}
+	}}
+	r := l.open(t, 2, flags("batch=1")...).run(10 * time.Minute)
+	if first := r.Rows[0]; first.Name() != "replay ring" || !first.TailLever || first.Verdict != suspect.RuledOut || r.Rows[1].TailLever {
+		t.Errorf("the first row is %s, with p50 %s and p99 %s", first.Name(), first.Against, first.Tail)
 	}
 }
 
 func TestSuspectsUnderBadConditions(t *testing.T) {
-	l := laboratory{noise: 0.01, edit: func(c *workload.PlannedCase, r *runrecord.Record) {
+	l := laboratory{noise: 0.01, speed: speeds(map[string]float64{"batch=256": 5}), edit: func(c *workload.PlannedCase, r *runrecord.Record) {
 		casetest.Threads(1)(r)
-		needs := time.Second
-		switch c.Name {
-		case "streams=4":
-			needs = 4 * time.Second
-		case "topology=split":
-			r.Invalidate(finding.CodeUndersized.Reason("planted"))
-		case "broker.core_shards=2":
-			casetest.Threads(2)(r)
-		}
-		if d := c.Sizes.Duration; 0 < d && d < needs {
+		switch {
+		case c.Case.Load == workload.LoadFlood && c.Sizes.Duration > 0:
+			t.Errorf("%s floods for only %v", c.Name, c.Sizes.Duration)
+		case c.Level("topology") == "split":
 			r.Invalidate(finding.CodeBufferAbsorbed.Reason("planted"))
+		case c.Case.Batch == 256: // as --allow-undersized leaves it
+			r.SizeGrade = string(runsize.GradeUndersized)
+		case c.Level("broker.core_shards") == "2":
+			casetest.Threads(2)(r)
 		}
 	}}
 	l.open(t, 3).run(40 * time.Second)
 	r := l.run(10 * time.Minute)
 
-	tooBrief, ofSplit, remarks := map[string]int{}, 0, map[string]string{}
-	for _, d := range l.done {
-		if name := r.Grid.Cells[d.Case].Name; effect.TooBrief(d.Record) {
-			tooBrief[name]++
-		} else if name == "topology=split" {
-			ofSplit++
-		}
-	}
+	remarks, tried := map[string]string{}, map[string]int{}
 	for _, row := range r.Rows {
 		if text := row.Unvaried.Brief() + row.Obstacle; text != "" {
-			remarks[row.Name] = text
+			remarks[row.Name()] = text
+		}
+		if row.Verdict != suspect.RuledOut {
+			tried[row.Name()] = row.Tried
 		}
 	}
-	if diff := cmp.Diff(map[string]int{"suspect=none": 1, "streams=4": 2}, tooBrief); diff != "" {
-		t.Errorf("trials that were too brief (-want +got):\n%s", diff)
-	}
-	if diff := cmp.Diff(map[string]string{"shards": "unequal server threads", "processes": "undersized"}, remarks); diff != "" {
+	if diff := cmp.Diff(map[string]string{"shards": "unequal server threads", "processes": "buffer-absorbed", "batches": "undersized"}, remarks); diff != "" {
 		t.Errorf("remarks (-want +got):\n%s", diff)
 	}
-	if open := changesWith(r, contrast.Unclear); ofSplit != 3 || !slices.Equal(open, []string{"topology=split"}) {
-		t.Errorf("%v are open, and the invalid one had %d trials, want 3", open, ofSplit)
+	if diff := cmp.Diff(map[string]int{"processes": 3, "batches": 3}, tried); diff != "" || r.Count(suspect.Open) != 2 {
+		t.Errorf("%d are open; the pairs of those that are not ruled out (-want +got):\n%s", r.Count(suspect.Open), diff)
 	}
 }
 
@@ -228,29 +252,38 @@ func TestSuspectsEndWithoutAValidCase(t *testing.T) {
 	l := laboratory{edit: func(_ *workload.PlannedCase, r *runrecord.Record) {
 		r.Invalidate(finding.CodeUndersized.Reason("planted"))
 	}}
-	if r := l.open(t, 4).run(time.Hour); r.Base.Invalid != 3 || len(r.With(contrast.Unclear)) != len(r.Rows) {
-		t.Errorf("the case had %d trials, want 3; %d of %d suspects are open", r.Base.Invalid, len(r.With(contrast.Unclear)), len(r.Rows))
+	if r := l.open(t, 4).run(time.Hour); r.Base.Invalid != 3 || len(r.With(suspect.Open)) != len(r.Rows) {
+		t.Errorf("the case had %d trials, want 3; %d of %d rows are open", r.Base.Invalid, len(r.With(suspect.Open)), len(r.Rows))
 	}
 }
 
-// With equal arms in place of each suspect, at most one of ten investigations finds a lever.
-func TestEqualSuspectsAreNoLevers(t *testing.T) {
+// With equal arms in place of each suspect, at most one of twenty investigations finds a lever. A true gain of 10 %, of a suspect
+// in a group or alone, is ruled out in at most one of twenty.
+func TestSuspectsKeepTheirRisks(t *testing.T) {
 	racetest.Only(t, racetest.Simulations)
-	const investigations = 20
-	for name, world := range map[string]laboratory{"calm": {noise: 0.05}, "noisy": {noise: 0.15}, "moody": {noise: 0.05, moody: true}} {
+	const investigations, budget = 60, 10 * time.Minute
+	gaining := []string{"broker.log_capacity=16", "procs=2"}
+	for name, world := range map[string]laboratory{"calm": {noise: 0.03}, "noisy": {noise: 0.1}, "moody": {noise: 0.05, moody: true}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			fooled := 0
+			fooled, missed := 0, 0
 			for seed := range uint64(investigations) {
-				l := world
-				l.open(t, seed)
-				if r := l.run(l.arm.Grid.Investigation.Budget); len(r.With(contrast.Better)) > 0 {
+				batch := flags("payload=4096", []string{"batch=64", "batch=1"}[seed%2])
+				equal, unequal := world, world
+				if first := equal.open(t, seed, batch...).run(budget).Rows[0]; first.Verdict == suspect.Lever || first.TailLever {
 					fooled++
 				}
+				unequal.speed = speeds(map[string]float64{gaining[0]: suspect.LeastGain, gaining[1]: suspect.LeastGain})
+				r := unequal.open(t, investigations+seed, batch...).run(budget)
+				for _, change := range changesWith(r, suspect.RuledOut) {
+					if strings.Contains(change, gaining[0]) || change == gaining[1] {
+						missed++
+					}
+				}
 			}
-			t.Logf("%d of %d find a lever", fooled, investigations)
-			if fooled > investigations/10 {
-				t.Error("want at most one of ten")
+			t.Logf("%d of %d find a false lever, and %d of %d true gains are ruled out", fooled, investigations, missed, len(gaining)*investigations)
+			if fooled > investigations/20 || missed > len(gaining)*investigations/20 {
+				t.Error("want at most one of twenty")
 			}
 		})
 	}

@@ -1,13 +1,16 @@
 package table_test
 
 import (
+	stdcmp "cmp"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
-	"felix/internal/judge/bycase"
-	"felix/internal/judge/effect"
+	"felix/internal/judge/suspect"
 	"felix/internal/plan/grid"
+	"felix/internal/plan/runsize"
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/table"
 	"felix/internal/testkit/casetest"
@@ -21,61 +24,100 @@ investigation:
   suspects:
     - shards: {broker.core_shards: 2}
     - queue: {client.publish_inflight_bytes: 16MiB, client.publish_queue_depth: 256}
+    - packets: {transport.packet_size: 1452}
+    - window: {transport.stream_recv_window: 64MiB}
     - acks: {acks: per_batch}
+  groups: {more room: [queue, packets, window]}
   fixed_in_quic: [pacing]
 `
 
-// judged gives each cell the rate in MB/s in so many rounds. With shards, the broker takes a second thread.
-func judged(t *testing.T, rounds int, rates ...float64) *effect.Investigation {
+// judged runs so many pairs of the investigation. rates has the MB/s of the cases with a word in their keys; the others have 100.
+// With shards, the broker takes a second thread.
+func judged(t *testing.T, pairs int, rates map[string]float64) *suspect.Investigation {
 	t.Helper()
 	g, err := grid.Parse("g.yml", []byte(investigation))
 	if err != nil {
 		t.Fatal(err)
 	}
+	g.Investigation.Suspects[0].Source, g.Investigation.Suspects[4].Counter = "FELIX_GSO", "blocked none of 900 packets"
 	var records []*runrecord.Record
-	for round := 1; round <= rounds; round++ {
-		for i, rate := range rates {
-			r := casetest.Record(g.Cells[i].Case, rate, casetest.Threads(1+len(g.Cells[i].Case.BrokerSet)))
-			r.Trial = new(round)
+	for pair := 1; pair <= pairs; pair++ {
+		head, more := suspect.Next(g, records, pairs)
+		if !more {
+			break
+		}
+		for arm, c := range map[string]workload.Case{"base": g.BaseOf(&head).Case, "head": head.Case} {
+			rate := 100.0
+			for word := range strings.FieldsSeq(c.Key()) {
+				rate *= stdcmp.Or(rates[word], 100) / 100
+			}
+			r := casetest.Record(c, rate, casetest.Threads(1+len(c.BrokerSet)))
+			r.Trial, r.Arm = new(pair), new(arm)
 			records = append(records, r)
 		}
 	}
-	return effect.Investigate(g, bycase.Group(records))
+	return suspect.Investigate(g, records)
 }
 
 func TestText(t *testing.T) {
-	const want = `lever: without transport.gso=off, the rate is 100 % higher [100, 100], n=5
+	const want = `lever: without transport.gso=off (FELIX_GSO), the rate is 100 % higher [78.9, 124], n=4
 
-suspect       change                               ratio  interval      n  verdict
-your setting  without transport.gso=off             2.00  [2.00, 2.00]  5  lever
-queue         client.publish_inflight_bytes=16MiB   1.05  [1.05, 1.05]  6  ruled out
-              client.publish_queue_depth=256
-shards        broker.core_shards=2                  0.80  [0.80, 0.80]  6  ruled out
+What each change does to the rate, in n pairs with the case: higher is better.
+suspect       change                                    rate  interval        n  verdict
+your setting  without transport.gso=off (FELIX_GSO)   +100 %  [+78.9, +124]   4  lever
+shards        broker.core_shards=2                   -40.0 %  [-51.2, -26.2]  4  harms
+more room     queue, packets                          +1.0 %  [0.0, +1.0]     6  ruled out
 
-together    with 1 lever, the rate is 100 % higher [100, 100], n=5
-            latencydemo --payload 4096 --batch 64
-case        payload=4096 batch=64 fanout=1 load=flood acks=none transport.gso=off: rate 100.0 MB/s
-            [100.0, 100.0], n=6
-relay       the case has 40 % of the rate of a relay that only copies bytes, n=6
+ruled out   window: it blocked none of 900 packets
+try         latencydemo --payload 4096 --batch 64
+case        payload=4096 batch=64 fanout=1 load=flood acks=none transport.gso=off: rate 50.0 MB/s
+            [50.0, 50.0], n=13
+load        pairs in slices had --rate max in place of the flood, and rule out no queue or window
+relay       the case has 40 % [40, 40] of the rate of a relay that only copies bytes, n=6
 also        broker.core_shards=2: unequal server threads: 1 for the case; 2 for the change
 not tested  this case or its server does not let us vary acks
 not tested  quic-go has no setting for pacing
 `
-	if diff := cmp.Diff(want, table.SuspectsText(judged(t, 6, 100, 200, 80, 105, 250))); diff != "" {
+	r := judged(t, 99, map[string]float64{"transport.gso=off": 50, "broker.core_shards=2": 60, "transport.packet_size=1452": 101, "probe=relay": 250})
+	if diff := cmp.Diff(want, table.SuspectsText(r)); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 }
 
 func TestHeadline(t *testing.T) {
-	for want, r := range map[string]*effect.Investigation{
-		"no answer: the case was not measured":                                                                       judged(t, 0),
-		"no lever: none of 3 suspects gains 10 %":                                                                    judged(t, 5, 100, 100, 100, 109),
-		"no lever so far: of 3 suspects, 0 cannot gain 10 %, and 3 are open":                                         judged(t, 4, 100, 100, 100, 100),
-		"no lever so far: of 3 suspects, 2 cannot gain 10 %, and 1 is open":                                          judged(t, 5, 100, 200, 100, 100),
-		"lever: with broker.core_shards=2, the rate is 50.0 % higher [50.0, 50.0], n=5, with unequal server threads": judged(t, 6, 100, 120, 150, 100),
+	for want, r := range map[string]*suspect.Investigation{
+		"no answer: the case was not measured":                                                                       judged(t, 0, nil),
+		"no lever: none of 5 suspects gains 10 %":                                                                    judged(t, 99, nil),
+		"no lever so far: of 5 suspects, 2 cannot gain 10 %, and 3 are open":                                         judged(t, 9, nil),
+		"lever: with broker.core_shards=2, the rate is 50.0 % higher [22.0, 84.4], n=4, with unequal server threads": judged(t, 99, map[string]float64{"broker.core_shards=2": 150}),
 	} {
 		if got := table.SuspectsHeadline(r); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+}
+
+// An earlier release ran rounds of one trial of the case and one of each change, and let them be undersized.
+func TestRoundsWithoutArms(t *testing.T) {
+	g, err := grid.Parse("g.yml", []byte(investigation))
+	if err != nil {
+		t.Fatal(err)
+	}
+	g.Investigation.InPairs = false
+	var records []*runrecord.Record
+	for round := 1; round <= 12; round++ {
+		for i, rate := range []float64{100, 200, 80} {
+			r := casetest.Record(g.Cells[i].Case, rate)
+			if r.Trial = new(round); i == 2 {
+				r.SizeGrade = string(runsize.GradeUndersized)
+			}
+			records = append(records, r)
+		}
+	}
+	text := table.SuspectsText(suspect.Investigate(g, records))
+	for _, want := range []string{"lever: without transport.gso=off, the rate is 100 % higher", "-20.0 %  -             12  open", "undersized  no verdict rests on 12 trials"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("no %q in:\n%s", want, text)
 		}
 	}
 }

@@ -10,16 +10,17 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/judge/absolute"
-	"felix/internal/judge/bycase"
-	"felix/internal/judge/contrast"
-	"felix/internal/judge/effect"
+	"felix/internal/judge/pairing"
+	"felix/internal/judge/suspect"
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
+	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/session"
 	"felix/internal/session/design"
 	"felix/internal/show/display"
 	"felix/internal/show/table"
+	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 	"felix/matrix/internal/cmd"
 )
@@ -32,6 +33,9 @@ type investigation struct {
 
 func (r *runner) investigates() bool { return r.grid.Investigation != nil }
 
+// choosesLengths reports whether the lengths of the trials are not those of the cells, so that a warning of these would be wrong.
+func (r *runner) choosesLengths() bool { return r.investigates() && r.grid.Investigation.Brief }
+
 // checkInvestigation rejects the flags that have no meaning in an investigation.
 func (r *runner) checkInvestigation() error {
 	for _, flag := range []string{"keep-server", "repeat-noisy"} {
@@ -39,11 +43,13 @@ func (r *runner) checkInvestigation() error {
 			return cli.Usagef("leave it out", "--%s cannot be used with an investigation, which chooses each trial from those before", flag)
 		}
 	}
+	if r.investigates() && r.opts.Flags.Changed("allow-undersized") {
+		return cli.Usagef("leave it out", "--allow-undersized cannot be used with an investigation: such a run only measures how fast buffers fill")
+	}
 	return nil
 }
 
-// checkCases lets the latencydemo that will measure check every case. An investigation goes without the suspects that it refuses,
-// or that would run just as the case does.
+// checkCases lets the latencydemo that will measure check every case.
 func (r *runner) checkCases() error {
 	ctx, a := r.session.Stop.Soft, r.session.Arms[0]
 	if !r.investigates() {
@@ -54,19 +60,15 @@ func (r *runner) checkCases() error {
 		return err
 	}
 	inv := r.grid.Investigation
-	inv.ServerArgs = r.opts.target.WithoutSecrets().Args()
-	inv.Suspects = slices.DeleteFunc(inv.Suspects, func(s grid.Suspect) bool {
-		if refusals[s.Cell] != nil && !s.Undoes {
-			inv.Inapplicable = append(inv.Inapplicable, s.Name)
-		} else if refusals[s.Cell] != nil {
-			inv.Inapplicable = append(inv.Inapplicable, s.Change...)
-		}
-		return refusals[s.Cell] != nil || a.RunAlike(0, s.Cell)
-	})
+	inv.ServerArgs, inv.Retries = r.opts.target.WithoutSecrets().Args(), r.opts.retries
+	if config := r.session.Stored.Config; config != "" {
+		inv.ServerArgs = append(inv.ServerArgs, "--config", config)
+	}
 	if refusals[inv.Relay] != nil {
 		inv.Relay = 0
 	}
-	return nil
+	dropIdleSuspects(ctx, a, refusals)
+	return suspectSettings(ctx, a)
 }
 
 func (r *runner) investigation() investigation {
@@ -80,7 +82,7 @@ func (v investigation) writePlan(w io.Writer) {
 		fmt.Fprintf(w, "server     %s\n", server)
 	}
 	fmt.Fprint(w, display.Fit(fmt.Sprintf("case       %s\n", g.Cells[0].Key())))
-	fmt.Fprintf(w, "suspects   %d, each in up to %d trials beside the case\n", len(g.Investigation.Suspects), *v.session.Stored.Trials)
+	fmt.Fprintf(w, "suspects   %d, in groups or alone, each in up to %d pairs with the case\n", len(g.Investigation.Suspects), *v.session.Stored.Trials)
 	if v.opts.DryRun {
 		for _, s := range g.Investigation.Suspects {
 			fmt.Fprint(w, display.Fit(fmt.Sprintf("  %-18s  %s\n", s.Name, table.SuspectChange(s))))
@@ -100,42 +102,63 @@ func (v investigation) run() (*absolute.RunVerdict, error) {
 	if !v.opts.Flags.Changed("cooldown") { // it would take a third of the time, and both trials of a pair go without
 		s.Cooldown = 0
 	}
-	s.Started, s.Ended = nil, v.showTrial
-	runErr := s.Run(&design.Suspects{
-		Arm: s.Arms[0], Trials: *s.Stored.Trials, Retries: v.opts.retries, Listed: v.design.Listed, Seed: v.design.Seed,
-		HasTime: v.hasTime, Add: v.addCase,
-	})
+	s.Started, s.Ended = nil, v.trialEnded
+	if v.pairs == nil {
+		v.pairUp()
+	}
+	v.pairs.InTurns, v.pairs.HasTime, v.pairs.Admit = v.inTurns, v.hasTime, v.admit
+	v.pairs.Mirror(s.Done)
+	v.readCounters()
+	runErr := s.Run(v.pairs)
 	v.Live.Show("")
 	if err := errors.Join(runErr, s.End()); err != nil {
 		return nil, s.WithDiskHint(err)
 	}
-	result := effect.Investigate(v.grid, bycase.Group(session.RecordsOf(s.Done)))
+	result := v.result()
 	if s.Stop.Hard.Err() == nil {
 		fmt.Fprint(v.Stdout, table.SuspectsText(result))
 	}
 	v.Logf("%s recorded; session %s in %s", phrase.Count(len(s.Done), "trial"), s.Stored.SessionID, s.Stored.Dir)
-	if len(result.With(contrast.Unclear)) > 0 && (v.outOfTime || v.stopRequested()) {
+	if len(result.With(suspect.Open)) > 0 && (v.outOfTime || v.stopRequested()) {
 		v.Log(s.ResumeHint())
 	}
 	return v.judgeRun(v.trialsToJudge()), nil
 }
 
+func (v investigation) result() *suspect.Investigation {
+	return suspect.Investigate(v.grid, session.RecordsOf(v.session.Done))
+}
+
+// pairUp makes the session's arm the head of all comparisons, and adds their base.
+func (r *runner) pairUp() {
+	head := r.session.Arms[0]
+	base := head.Copy()
+	head.Name, base.Name, base.Grid = pairing.Head, pairing.Base, &grid.Grid{}
+	r.session.Arms = append(r.session.Arms, &base)
+	r.pairs = &design.Suspects{Head: head, Base: &base, Pairs: *r.session.Stored.Trials, Listed: r.design.Listed, Seed: r.design.Seed}
+	r.pairs.Mirror(nil)
+}
+
+func (v investigation) inTurns(cell int) bool {
+	s := v.session
+	return len(s.Stored.Launch) == 0 && session.SliceObstacle(s.Done, cell) == "" && session.CanTakeTurns(s.Done, cell, v.pairs.Base, v.pairs.Head)
+}
+
 // trialsToJudge holds the unchanged case to the limits. A suspect that cannot be measured is a result and no failure, but the faults
-// of its trials count. A trial that was too brief is the investigation's own doing.
+// of its trials count.
 func (v investigation) trialsToJudge() (run absolute.Run) {
 	run.Incomplete = v.stopRequested()
 	for _, d := range v.session.Done {
-		switch {
-		case d.Case == 0 && d.Record.Valid:
+		if d.Arm == v.pairs.Base && d.Record.Case.Key == v.grid.Cells[0].Key() && d.Record.Valid {
 			run.Trials = append(run.Trials, d.Record)
-		case !effect.TooBrief(d.Record):
+		} else {
 			run.Spare = append(run.Spare, d.Record)
 		}
 	}
 	return run
 }
 
-// hasTime reports whether the trials fit into the budget.
+// hasTime reports whether the trials of a pair can end within the budget.
 func (v investigation) hasTime(trials []session.Trial) bool {
 	needed := time.Since(v.began)
 	for _, t := range trials {
@@ -146,45 +169,80 @@ func (v investigation) hasTime(trials []session.Trial) bool {
 	return fits
 }
 
-// timeFor estimates a trial from the last one of its cell, or else from that of the unchanged case.
+// timeFor estimates a trial from the last one of its arm and cell, or else as any other session does.
 func (v investigation) timeFor(t session.Trial) time.Duration {
-	for _, cell := range []int{t.Case, 0} {
-		for _, d := range slices.Backward(v.session.Done) {
-			if d.Case != cell || d.Took == 0 {
-				continue
-			}
-			if d.Sizes != nil && t.Sizes != nil {
-				return d.Took + t.Sizes.Duration - d.Sizes.Duration
-			}
+	for _, d := range slices.Backward(v.session.Done) {
+		if d.Arm == t.Arm && d.Case == t.Case && d.Took > 0 {
 			return d.Took
 		}
 	}
-	return v.grid.Cells[t.Case].Sizes.Duration
+	c := t.Arm.Grid.Cells[t.Case]
+	c.Sizes = optional.Or(t.Sizes, c.Sizes)
+	return v.session.Model.Trial(&c)
 }
 
-// addCase adds a case to the grid and to the session's files, unless latencydemo refuses it.
-func (v investigation) addCase(c workload.PlannedCase) bool {
+// admit implements design.Suspects.Admit, and keeps the session's files up to date.
+func (v investigation) admit(c workload.PlannedCase) (cell int, runs bool) {
+	s, head, inv := v.session, v.pairs.Head, v.grid.Investigation
+	if cell = v.grid.CellOf(c.Key()); cell < 0 && head.AddCase(s.Stop.Soft, c) == nil {
+		cell = len(v.grid.Cells) - 1
+	}
+	if cell < 0 || head.Plans[cell].Schema == "" { // its dry run has failed
+		inv.Refused = append(inv.Refused, c.Key())
+		v.save()
+		return cell, false
+	}
+	for _, side := range []workload.PlannedCase{v.grid.BaseOf(&c), c} {
+		if _, listed := s.Stored.Grid.Names()[side.Key()]; !listed {
+			s.Stored.Grid.Cases = append(s.Stored.Grid.Cases, store.SessionCase{Name: side.Name, Key: side.Key()})
+			v.save()
+		}
+	}
+	// Only the head of the first pair tells what has blocked its senders, because that slows it down.
+	head.Flags = make([][]string, len(v.grid.Cells))
+	if v.grid.Cells[0].Case.System == workload.SystemFelix && !head.Target.Running() {
+		head.Flags[0] = []string{"--diagnose"}
+	}
+	return cell, true
+}
+
+// save writes the grid, unless an interruption may have been taken for a refusal.
+func (v investigation) save() {
+	if s := v.session; !v.stopRequested() {
+		s.FailOn(errors.Join(cmd.WriteJSON(s.Stored.Dir, store.GridFile, v.grid), store.WriteSession(s.Stored.Dir, s.Stored)))
+	}
+}
+
+// readCounters notes in the grid which suspects the first pair rules out. It needs the whole records, which Done does not keep.
+func (v investigation) readCounters() {
 	s := v.session
-	if err := s.Arms[0].AddCase(s.Stop.Soft, c); err != nil {
-		v.Logf("the levers are not measured together: %v", err)
-		return false
+	if len(s.Done) < 2 || slices.ContainsFunc(s.Done, func(d session.Done) bool { return d.Arm == v.pairs.Head && d.Case > 0 }) {
+		return
 	}
-	s.Stored.Grid.Cases = append(s.Stored.Grid.Cases, store.SessionCase{Name: c.Name, Key: c.Key()})
-	s.FailOn(errors.Join(cmd.WriteJSON(s.Stored.Dir, store.GridFile, v.grid), store.WriteSession(s.Stored.Dir, s.Stored)))
-	return true
+	records, err := store.NewSessionReader(v.Logf).All(s.Stored, store.RecordsFile)
+	s.FailOn(err)
+	records = slices.DeleteFunc(records, func(r *runrecord.Record) bool { return !pairing.IsValid(r) || r.Case.Key != v.grid.Cells[0].Key() })
+	for i, each := range v.grid.Investigation.Suspects {
+		v.grid.Investigation.Suspects[i].Counter = suspect.Counter(each, records)
+	}
+	v.save()
 }
 
-func (v investigation) showTrial(d session.Done) {
-	result, tooBrief := describeResult(d.Record), effect.TooBrief(d.Record)
-	if tooBrief {
-		result = "too brief for its buffers"
-	}
-	text := fmt.Sprintf("round %d: %s: %s (%.1f s)", d.Slot.Trial, v.grid.Cells[d.Case].Name, result, d.Took.Seconds())
-	if !v.Live.Shown() || !d.Record.Valid && !tooBrief {
+func (v investigation) trialEnded(d session.Done) {
+	v.readCounters()
+	name := phrase.Either(d.Arm == v.pairs.Base || d.Case == 0, "the case", v.grid.Cells[d.Case].Name)
+	text := fmt.Sprintf("pair %d: %s: %s (%.1f s)", d.Pair, phrase.Cut(name, longestName), describeResult(d.Record), d.Took.Seconds())
+	if !v.Live.Shown() || !d.Record.Valid {
 		v.Live.Println("matrix: " + text)
+	}
+	if result := v.result(); len(result.With(suspect.Lever)) > 0 && table.SuspectChange(result.Rows[0].Suspects...) != v.firstLever {
+		v.firstLever = table.SuspectChange(result.Rows[0].Suspects...)
+		v.Logf("after %s, %s", phrase.About(time.Since(v.began)), table.SuspectsHeadline(result))
 	}
 	if used := time.Since(v.began); v.budget > 0 {
 		text = fmt.Sprintf("%s  at most %s left   %s", display.Bar(float64(used)/float64(v.budget), cmd.ProgressBarWidth), phrase.About(max(0, v.budget-used)), text)
 	}
 	v.Live.Show(fmt.Sprintf("%-11s %s", "matrix", text))
 }
+
+const longestName = 50 // of a change in a line of progress

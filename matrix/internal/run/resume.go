@@ -62,6 +62,12 @@ func prepareResumed(c *cmd.Console, o *runOptions, requested *grid.Grid) (*runne
 	if a.Binary, err = benchPath(s.Dir); err != nil {
 		return nil, err
 	}
+	if r.investigates() {
+		if !g.Investigation.InPairs {
+			return nil, cli.Usagef(cmd.HintStartAnew, "session %s is an investigation of an earlier release, which did not measure in pairs", s.Dir)
+		}
+		r.pairUp()
+	}
 	return r, nil
 }
 

@@ -77,6 +77,10 @@ type runner struct {
 	progress         *progress
 	repeatsAnnounced bool // the message about repeating noisy trials has been printed
 	outOfTime        bool // a trial was left out that could not end within the budget
+
+	// Only in an investigation.
+	pairs      *design.Suspects
+	firstLever string // the change that the user has last been told of
 }
 
 // checkGivenProgram lets a latencydemo that need not be built check every case.
@@ -99,7 +103,10 @@ func (r *runner) dryRun() (err error) {
 	unchecked := !r.resumed && r.source.File == ""
 	if r.resumed {
 		err = r.session.ReadDone(nil) // nil: exclude no records
-	} else if err = r.CheckSizes(r.session.Arms); err == nil && !unchecked {
+	} else if !r.choosesLengths() {
+		err = r.CheckSizes(r.session.Arms)
+	}
+	if err == nil && !r.resumed && !unchecked {
 		err = r.checkGivenProgram()
 	}
 	if err != nil {

@@ -170,12 +170,16 @@ func (r *runner) createSession() error {
 		return err
 	}
 	r.session.SayWarnings()
-	r.WarnOfSizes(r.session.Arms)
+	if !r.choosesLengths() {
+		r.WarnOfSizes(r.session.Arms)
+	}
 	if err := cmd.WriteJSON(r.session.Stored.Dir, store.GridFile, r.grid); err != nil {
 		return err
 	}
 	r.session.Stored.Grid = cmd.SessionGrid(r.grid.Name, r.grid.Why, r.session.Arms)
-	r.session.Stored.Grid.Adaptive = r.investigates()
+	if stored := r.session.Stored.Grid; r.investigates() {
+		stored.Adaptive, stored.Cases = true, stored.Cases[:1] // it lists the others when it measures them
+	}
 	return r.session.Begin(a.Build)
 }
 

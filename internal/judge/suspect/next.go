@@ -56,6 +56,11 @@ func Next(g *grid.Grid, records []*runrecord.Record, mostPairs int) (head worklo
 		}
 	}
 	const lastOfFirstStint = 0.5
+	for _, row := range r.With(Lever) {
+		if row.Tried < stint { // at the moment of its proof, its interval hardly excludes 1
+			add(&row, undecided, lastOfFirstStint)
+		}
+	}
 	if row := r.Together; row != nil && !row.Against.Enough {
 		add(row, undecided, lastOfFirstStint)
 	}

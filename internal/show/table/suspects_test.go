@@ -60,11 +60,11 @@ func judged(t *testing.T, pairs int, rates map[string]float64) *suspect.Investig
 }
 
 func TestText(t *testing.T) {
-	const want = `lever: without transport.gso=off (FELIX_GSO), the rate is 100 % higher [78.9, 124], n=4
+	const want = `lever: without transport.gso=off (FELIX_GSO), the rate is 100 % higher [100, 100], n=8
 
 What each change does to the rate, in n pairs with the case: higher is better.
 suspect       change                                    rate  interval        n  verdict
-your setting  without transport.gso=off (FELIX_GSO)   +100 %  [+78.9, +124]   4  lever
+your setting  without transport.gso=off (FELIX_GSO)   +100 %  [+100, +100]    8  lever
 shards        broker.core_shards=2                   -40.0 %  [-51.2, -26.2]  4  harms
 more room     queue, packets                          +1.0 %  [0.0, +1.0]     6  ruled out
 
@@ -89,7 +89,7 @@ func TestHeadline(t *testing.T) {
 		"no answer: the case was not measured":                                                                       judged(t, 0, nil),
 		"no lever: none of 5 suspects gains 10 %":                                                                    judged(t, 99, nil),
 		"no lever so far: of 5 suspects, 2 cannot gain 10 %, and 3 are open":                                         judged(t, 9, nil),
-		"lever: with broker.core_shards=2, the rate is 50.0 % higher [22.0, 84.4], n=4, with unequal server threads": judged(t, 99, map[string]float64{"broker.core_shards=2": 150}),
+		"lever: with broker.core_shards=2, the rate is 50.0 % higher [50.0, 50.0], n=8, with unequal server threads": judged(t, 99, map[string]float64{"broker.core_shards=2": 150}),
 	} {
 		if got := table.SuspectsHeadline(r); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)

@@ -2,15 +2,10 @@ package client
 
 import (
 	"context"
-	"io"
 	"math"
 	"math/rand/v2"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
-
-	"github.com/quic-go/quic-go"
 
 	"felix/internal/felix/transport"
 	"felix/internal/felix/wire"
@@ -18,33 +13,26 @@ import (
 
 // QUIC alone is slow to find that a connection is dead. A ping can be too short to draw a stateless reset, and a broker with
 // a new key has none that counts. Silence proves nothing either: a broker that was only frozen goes on without a loss. So a
-// connection is given up only if it is silent while another one is answered.
-//
-// QUIC is also slow to go on after a cut, because a sender whose congestion window is full doubles its pauses. In an MTU black
-// hole it never goes on. If that sender is the broker, the client moves the connection to a new path, which loses nothing. If it
-// is the client, the connection can ask for nothing, and is replaced.
+// connection is given up only if it is silent while another one is answered. transport.Conn.Pulse says what counts as an
+// answer, and the transport itself closes a connection that is answered while its data is stuck.
 
 const (
 	// sentinelPing is as long as it can be if a client is to be back within 2 s, because every ping costs the broker CPU time.
-	// The rest of those 2 s goes to the longest wait for the answer, the knock that follows it, and the handshakes.
+	// The rest of those 2 s goes to the longest wait for the answer, the call that follows it, and the handshakes.
 	sentinelPing = 1440 * time.Millisecond
 	// pingPhases is the number of moments in that time, by the wall clock, at which clients ping. Waking up costs a broker
 	// more than answering, so pings should come together, but not so many that they fill its socket buffer.
 	pingPhases = 6
-	// pingsPerRound says how often all connections are called, to find one that is stuck by itself.
-	pingsPerRound = 4
-	// watchPeriod is the time between two pings during an outage.
+	// watchPeriod is the time between two looks at the connections during an outage.
 	watchPeriod = 200 * time.Millisecond
 	// leastAnswerTime is how long an answer may take, apart from its round trips.
 	leastAnswerTime = 80 * time.Millisecond
 	// maxUnanswered is how many calls in a row a connection may leave unanswered while others answer.
 	maxUnanswered = 7
-	// maxUnsent is the same after a long silence, for a connection that cannot even send them. Its next probe is far away.
-	maxUnsent = 2
 	// dialPatience is how long a dial runs alone. By then it repeats its packets too seldom, but it may just be slow.
 	dialPatience = 2200 * time.Millisecond
-	// callPeriod is the time between two knocks on a silent sentinel, which a restarted broker answers with a reset.
-	callPeriod = 600 * time.Millisecond
+	// callPeriod is the time between two calls on a silent sentinel, which a restarted broker answers with a reset.
+	callPeriod = 800 * time.Millisecond
 	// silentDialPeriod is the least time before each dial while the sentinel is only silent. Such a dial finds a broker whose
 	// resets do not count. It must be rare, or a broker that is slow for a moment drowns in the handshakes of all its clients.
 	silentDialPeriod = 5 * time.Second
@@ -88,43 +76,30 @@ func (l *link) awaitSuspicion(ctx context.Context, hopeless bool) bool {
 		}
 		return false
 	}
-	// Unlike pings, knocks must not come together: quic-go sends only a few resets at a time.
-	spread := rand.N(2 * leastAnswerTime)
-	var round []*ear // called at the last ping
-	for pings := 1; ; pings++ {
+	// Unlike pings, calls must not come together: quic-go sends only a few resets at a time.
+	patience := leastAnswerTime + answerTime(conn) + rand.N(2*leastAnswerTime)
+	for {
 		begin := time.Now()
 		pause := begin.Add(-l.phase).Truncate(sentinelPing).Add(sentinelPing + l.phase).Sub(begin)
-		hurried := l.inOutage() && !hopeless
-		if hurried {
+		if l.inOutage() && !hopeless {
 			pause = min(pause, watchPeriod)
 		}
-		if !undisturbedFor(pause) || slices.ContainsFunc(round, (*ear).waits) {
+		if !undisturbedFor(pause) {
 			break
 		}
-		pulse, patience := conn.Pulse(), leastAnswerTime+answerTime(conn)+spread
-		silent := func() bool { return !hasEnded(conn) && conn.Pulse() == pulse }
-		if round = nil; pings%pingsPerRound == 0 && !hurried {
-			round = l.listenToAll()
-			for _, e := range round {
-				e.call()
-			}
-		} else {
-			conn.Ping() // if it cannot, the check does the asking
-		}
+		ear := listenTo(conn)
+		conn.Ping() // if it cannot, the call below does the asking
 		if !undisturbedFor(patience) {
 			break
 		}
-		late := silent() // perhaps for a cut, after which the broker's next probe may be far away
-		if late {
-			if conn.Knock(); !undisturbedFor(callPeriod) {
+		if ear.waits() {
+			if call(conn); !undisturbedFor(callPeriod) {
 				break
 			}
 		}
 		overslept := time.Since(begin) > pause+patience+sentinelPing // this process was frozen, and has heard old packets
-		if silent() || overslept {
+		if ear.waits() || overslept {
 			l.doubt()
-		}
-		if late || overslept {
 			break
 		}
 		l.noteIfBack()
@@ -134,13 +109,13 @@ func (l *link) awaitSuspicion(ctx context.Context, hopeless bool) bool {
 
 // findBroker blocks until the broker answers, a dial meets a final error or ctx is done. err is that of the last dial.
 func (l *link) findBroker(ctx context.Context) (answers bool, err error) {
-	if l.callRoll(ctx, maxUnanswered) && l.sentinel.Load().alive() {
+	if l.callRoll(ctx) && l.sentinel.Load().alive() {
 		return true, nil
 	}
 	for !answers && ctx.Err() == nil && !l.client.isFinal(err) {
 		var scout *authStream
 		scout, err = l.scout(ctx)
-		answers = l.callRoll(ctx, maxUnsent)
+		answers = l.callRoll(ctx)
 		switch {
 		case scout == nil:
 		case l.sentinel.Load().alive():
@@ -163,7 +138,7 @@ func (l *link) scout(ctx context.Context) (*authStream, error) {
 	found, failed := make(chan *authStream), make(chan error)
 	ears := l.listenToAll()
 	sentinel := listenTo(l.sentinel.Load().quicConn)
-	ticker := time.NewTicker(leastAnswerTime)
+	ticker := time.NewTicker(watchPeriod)
 	defer ticker.Stop()
 	farewell := time.After(l.timeToFarewell())
 	calls := time.NewTicker(callPeriod)
@@ -176,7 +151,6 @@ func (l *link) scout(ctx context.Context) (*authStream, error) {
 		return time.After(silentDialPeriod + rand.N(silentDialPeriod/2))
 	}
 	pending := holdOff() // while it is not nil, no dial begins
-	sentinel.conn.Knock()
 	for pause := l.backoff.pause(); ; {
 		due := pause
 		if pending != nil {
@@ -189,25 +163,21 @@ func (l *link) scout(ctx context.Context) (*authStream, error) {
 		case <-sentinelEnded:
 			sentinelEnded, pending = nil, nil
 		case <-calls.C:
-			if sentinel.mute() && sentinelEnded != nil { // so only a dial can find the broker
-				pending = nil
-			}
-			sentinel.before.PacketsSent = sentinel.conn.ConnectionStats().PacketsSent
-			sentinel.conn.Knock()
+			call(sentinel.conn)
 		case <-pending:
 			pending = nil
 		case s := <-found:
 			return s, nil
 		case err := <-failed:
 			l.logFailure(err)
-			if l.client.isFinal(err) || slices.ContainsFunc(ears, (*ear).heard) {
+			if l.client.isFinal(err) || slices.ContainsFunc(ears, ear.heard) {
 				return nil, err
 			}
 			if sentinelEnded == nil {
 				pending = nil
 			}
 		case <-farewell:
-			giveUp(ears, func(e *ear) bool { return !e.heard() })
+			giveUp(ears)
 		case <-ticker.C:
 			if sentinel.heard() {
 				return nil, nil
@@ -256,58 +226,60 @@ func (l *link) dialSentinel(ctx context.Context) (*authStream, error) {
 	return l.client.dialConn(ctx, "client", wire.Series{})
 }
 
-// callRoll reports whether the broker answers. If so, every connection has been answered or has ended. One that can send
-// nothing gets only so many calls.
-func (l *link) callRoll(ctx context.Context, unsent int) bool {
-	waiting := l.listenToAll()
-	called := waiting
-	for n := 1; ; n++ {
-		callAll(ctx, called, n > 1)
-		witness := slices.IndexFunc(called, (*ear).heard)
+// callRoll reports whether the broker answers. If so, every connection has been answered or has ended.
+func (l *link) callRoll(ctx context.Context) bool {
+	all := l.listenToAll()
+	called := all
+	for range maxUnanswered {
+		callAll(ctx, called)
+		witness := slices.IndexFunc(called, ear.heard)
 		if witness < 0 || ctx.Err() != nil {
 			return false
 		}
-		giveUp(waiting, func(e *ear) bool { return e.waits() && (n >= maxUnanswered || n >= unsent && e.mute()) })
-		fresh := listenTo(called[witness].conn)
-		if waiting = slices.DeleteFunc(waiting, func(e *ear) bool { return !e.waits() }); len(waiting) == 0 {
+		called = []ear{listenTo(called[witness].conn)}
+		for _, e := range all {
+			if e.waits() {
+				called = append(called, e)
+			}
+		}
+		if len(called) == 1 {
 			return true
 		}
-		fresh.witness = true
-		called = append([]*ear{fresh}, waiting...)
 	}
+	giveUp(called[1:])
+	return true
 }
 
-// giveUp closes the connections that are lost.
-func giveUp(ears []*ear, lost func(*ear) bool) {
+// giveUp closes the connections that are still silent.
+func giveUp(ears []ear) {
 	for _, e := range ears {
-		if lost(e) {
+		if e.waits() {
 			e.conn.CloseWithError(transport.CodeShutdown, "no answer on this connection")
 		}
 	}
 }
 
-// callAll calls on each connection, and gives the broker time to answer. If they have been called in vain, it also tries to
-// move them, unless their path is dead: only the socket that has dialled can learn of a restart.
-func callAll(ctx context.Context, ears []*ear, again bool) {
+// callBytes are the beginning of an auth frame, which is long enough to draw a stateless reset.
+var callBytes = wire.AppendMessage(nil, wire.Auth{Token: string(make([]byte, 64))})[:64]
+
+// call makes the broker answer on conn. It begins a stream with callBytes, and resets it once they should have left. The
+// reset passes even a closed flow control window, and the ping a full congestion window.
+func call(conn *transport.Conn) {
+	defer conn.Ping()
+	if s, err := conn.OpenStream(); err == nil {
+		_ = s.TryWriteAll(callBytes)
+		time.AfterFunc(leastAnswerTime/2, func() { abandon(s) })
+	}
+}
+
+// callAll calls on each connection, and gives the broker time to answer.
+func callAll(ctx context.Context, ears []ear) {
 	var limit time.Duration
 	for _, e := range ears {
 		limit = max(limit, answerTime(e.conn))
+		call(e.conn)
 	}
-	probing, cancel := context.WithTimeout(ctx, limit)
-	var moves sync.WaitGroup
-	defer moves.Wait()
-	defer cancel()
-	for _, e := range ears {
-		e.conn.Knock() // a call is too short to draw a stateless reset
-		if e.call(); again && !e.witness && e.heard() {
-			moves.Go(func() {
-				if e.conn.Move(probing) == nil {
-					e.answered.Store(true)
-				}
-			})
-		}
-	}
-	awaitCondition(ctx, limit, func() bool { return !slices.ContainsFunc(ears, (*ear).waits) })
+	awaitCondition(ctx, limit, func() bool { return !slices.ContainsFunc(ears, ear.waits) })
 }
 
 // answerTime returns how long an answer may take. A freeze of the broker inflates the smoothed round trip for a long time.
@@ -318,45 +290,26 @@ func answerTime(conn *transport.Conn) time.Duration {
 
 // An ear notices whether a connection shows a sign of life.
 type ear struct {
-	conn     *transport.Conn
-	before   quic.ConnectionStats
-	answered atomic.Bool
-	witness  bool // it is called only to show that the broker is still there
+	conn   *transport.Conn
+	before uint64
 }
 
-func listenTo(conn *transport.Conn) *ear { return &ear{conn: conn, before: conn.ConnectionStats()} }
+func listenTo(conn *transport.Conn) ear { return ear{conn, conn.Pulse()} }
 
-// call resets a new stream, upon which the broker ends its half. Unlike an ack, that needs room in its congestion window.
-func (e *ear) call() {
-	if s, err := e.conn.OpenStream(); err == nil {
-		s.CancelWrite(quic.StreamErrorCode(transport.CodeDone))
-		go func() {
-			_, _ = io.Copy(io.Discard, s) // any end will do
-			e.answered.Store(true)
-		}()
-	}
-}
-
-// heard reports whether any packet has come, and waits whether no answer has. An answer can wait behind data, so that counts
-// too. Both are false for a connection that has ended.
-func (e *ear) heard() bool {
-	return !hasEnded(e.conn) && e.conn.ConnectionStats().PacketsReceived != e.before.PacketsReceived
-}
-func (e *ear) waits() bool {
-	return !hasEnded(e.conn) && !e.answered.Load() && !e.conn.Carried(e.before)
-}
-
-// mute reports whether no packet has left, as when the congestion window is full.
-func (e *ear) mute() bool { return e.conn.ConnectionStats().PacketsSent == e.before.PacketsSent }
+// Both heard and waits are false for a connection that has ended.
+func (e ear) heard() bool { return !hasEnded(e.conn) && listenTo(e.conn) != e }
+func (e ear) waits() bool { return !hasEnded(e.conn) && listenTo(e.conn) == e }
 
 func hasEnded(conn *transport.Conn) bool { return conn.Context().Err() != nil }
 
-func (l *link) listenToAll() (ears []*ear) {
+func (l *link) listenToAll() []ear {
 	l.mu.Lock()
-	defer l.mu.Unlock()
 	l.conns = slices.DeleteFunc(l.conns, hasEnded)
-	for _, conn := range l.conns {
-		ears = append(ears, listenTo(conn))
+	conns := slices.Clone(l.conns)
+	l.mu.Unlock() // Pulse can sleep
+	ears := make([]ear, len(conns))
+	for i, conn := range conns {
+		ears[i] = listenTo(conn)
 	}
 	return ears
 }

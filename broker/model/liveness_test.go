@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"math"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -21,7 +20,6 @@ import (
 
 	"felix/broker"
 	"felix/client"
-	"felix/client/endpoint"
 	"felix/internal/testkit/racetest"
 )
 
@@ -56,8 +54,7 @@ var troubles = []struct {
 }{
 	{"a short cut", false, func(b *broadcast) { b.cut(b.seconds(0.5, 10)) }},
 	{"a cut beyond the progress timeout", false, func(b *broadcast) { b.cut(b.seconds(11, 19)) }},
-	{"one short cut after another", false, func(b *broadcast) { b.cut(b.seconds(2, 6)); b.cut(b.seconds(2, 6)) }},
-	{"one cut after another", true, func(b *broadcast) { b.cut(b.seconds(4, 12)); b.cut(b.seconds(4, 12)) }},
+	{"one cut after another", false, func(b *broadcast) { b.cut(b.seconds(4, 12)); b.cut(b.seconds(4, 12)) }},
 	{"a cut near the idle timeout", true, func(b *broadcast) { b.partition(b.seconds(20, 40)); b.wantNewsWithin(backWithin) }},
 	{"a black hole towards the clients", true, func(b *broadcast) { b.narrow(&b.path.narrowDown); b.wantNewsWithin(blackHoleWithin) }},
 	{"a black hole towards the broker", true, func(b *broadcast) { b.narrow(&b.path.narrowUp); b.wantNewsWithin(blackHoleWithin) }},
@@ -65,45 +62,21 @@ var troubles = []struct {
 		b.narrow(&b.path.narrowUp, &b.path.narrowDown)
 		b.wantNewsWithin(2 * blackHoleWithin)
 	}},
-	{"a black hole just below the packet size", true, func(b *broadcast) {
-		b.path.shortfall.Store(10 + b.random.Int64N(80))
-		b.narrow(pick(b.random, &b.path.narrowUp, &b.path.narrowDown))
-		b.wantNewsWithin(blackHoleWithin)
-		b.wantNewsWithin(blackHoleWithin)
-		b.wantNewsWithin(backWithin)
+	{"a stop just after a cut", false, func(b *broadcast) {
+		b.cutSubscribers(b.seconds(14.5, 16))
+		time.Sleep(b.seconds(0, 0.2))
+		b.stopBroker(true)
 	}},
-	{"a cut after a long time of losses", true, func(b *broadcast) {
-		b.path.lossPercent.Store(5)
-		time.Sleep(2 * time.Minute)
-		b.path.lossPercent.Store(0)
-		b.cut(b.seconds(3, 25))
+	{"a stop during a cut", false, func(b *broadcast) {
+		length := b.seconds(6, 10)
+		b.reading.Go(func() { b.cutSubscribers(length) })
+		time.Sleep(2 * time.Second)
+		b.stopBroker(true)
 	}},
-	{"a cut in one direction", true, func(b *broadcast) {
-		direction := pick(b.random, &b.path.narrowUp, &b.path.narrowDown)
-		b.path.shortfall.Store(fullPacket)
-		direction.Store(math.MaxInt64)
-		time.Sleep(b.seconds(1, 20))
-		direction.Store(0)
-		b.wantNewsWithin(backWithin)
-	}},
-	{"a crash after a cut", true, func(b *broadcast) {
-		b.cut(b.seconds(3, 10))
-		b.kill()
-		time.Sleep(b.seconds(0, 3))
-		b.start()
-		b.gaveUp = true // what was on its way
-		b.wantNewsWithin(backWithin)
-	}},
-	{"a stop just after a cut", true, (*broadcast).stopAfterCut},
-	{"a stop just after a cut that not all mend", false, (*broadcast).stopAfterCut},
-	{"a stop during a cut", true, (*broadcast).stopDuringCut},
-	{"a stop during a cut that not all mend", false, (*broadcast).stopDuringCut},
 	{"a stop that a cut outlasts", false, func(b *broadcast) {
 		b.setUnplugged(true)
 		time.Sleep(2 * time.Second)
-		if b.stopBroker(); !b.gaveUp {
-			b.t.Error("Shutdown says that everything has arrived")
-		}
+		b.stopBroker(false)
 	}},
 	{"another call's token is refused during a replay", true, (*broadcast).replayWithStaleToken},
 }
@@ -116,10 +89,7 @@ type broadcast struct {
 	publisher *client.Publisher
 	viewers   []*viewer
 	clients   []*client.Client
-	redials   bool              // the publisher has Reconnect
-	monitor   *endpoint.Monitor // of the clients
-	nextProbe time.Duration     // how much longer a connection without Reconnect may wait for the cuts so far
-	stale     atomic.Bool       // the clients' tokens are refused
+	stale     atomic.Bool // the clients' tokens are refused
 
 	stopPublishing, stopReading func()
 	publishing, reading         sync.WaitGroup
@@ -134,8 +104,6 @@ type viewer struct {
 	newest       time.Time // when the last of them was published
 	disconnected error
 	end          error
-	reconnects   bool
-	owed         bool // it must have everything, even if Shutdown has given up another
 }
 
 const subscribers = "subscribes"
@@ -147,7 +115,6 @@ func (b *broadcast) seconds(least, most float64) time.Duration {
 func startBroadcast(t *testing.T, r *rand.Rand, reconnects bool) *broadcast {
 	b := &broadcast{random: r, size: pick(r, 2000, 3000), world: newWorld(t, broker.Config{LogCapacity: 4096, SubscriberQueueCapacity: 4096})}
 	b.path = &path{delay: pick(r, time.Millisecond, 5*time.Millisecond, 15*time.Millisecond)}
-	b.monitor = endpoint.NewMonitor(0)
 	b.start()
 	every := pick(r, 50*time.Millisecond, 100*time.Millisecond, 330*time.Millisecond)
 	t.Logf("%d bytes every %v, with a delay of %v", b.size, every, b.path.delay)
@@ -158,11 +125,10 @@ func startBroadcast(t *testing.T, r *rand.Rand, reconnects bool) *broadcast {
 	for i := range 3 {
 		sub, err := b.connect(subscribers, reconnects || i > 0).Subscribe(readCtx, orders, client.SubscribeOptions{Notices: true})
 		b.must(err)
-		b.read(readCtx, sub, reconnects || i > 0)
+		b.read(readCtx, sub)
 	}
 	var err error
-	b.redials = reconnects || r.IntN(3) > 0
-	b.publisher, err = b.connect(publishingClient, b.redials).NewPublisher(publishCtx)
+	b.publisher, err = b.connect(publishingClient, reconnects || r.IntN(2) == 0).NewPublisher(publishCtx)
 	b.must(err)
 	b.publishing.Go(func() {
 		for n := 0; publishCtx.Err() == nil; n++ {
@@ -184,7 +150,6 @@ func (b *broadcast) connect(owner string, reconnects bool) *client.Client {
 			}
 			return shortToken(orders.Tenant)
 		}}
-	c.Transport.Monitor = b.monitor
 	if reconnects {
 		c.Reconnect = &client.Reconnect{}
 	}
@@ -210,8 +175,8 @@ func (b *broadcast) publish(ctx context.Context, n, size int) {
 	}
 }
 
-func (b *broadcast) read(ctx context.Context, sub *client.Subscription, reconnects bool) {
-	r := &viewer{reconnects: reconnects}
+func (b *broadcast) read(ctx context.Context, sub *client.Subscription) {
+	r := &viewer{}
 	b.viewers = append(b.viewers, r)
 	b.reading.Go(func() {
 		for r.end == nil {
@@ -226,31 +191,24 @@ func (b *broadcast) read(ctx context.Context, sub *client.Subscription, reconnec
 	})
 }
 
-// wantNewsWithin checks that in so much time each subscriber gets a message that is published after the call. Without
-// Reconnect, QUIC's next probe must be due by then.
+// wantNewsWithin checks that in so much time each subscriber gets a message that is published after the call.
 func (b *broadcast) wantNewsWithin(limit time.Duration) {
 	since := time.Now()
 	time.Sleep(limit)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for i, r := range b.viewers {
-		if !r.newest.After(since) && (r.reconnects && b.redials || limit > b.nextProbe+backWithin/2) {
+		if !r.newest.After(since) {
 			b.t.Errorf("subscriber %d has got no new message in %v (error: %v)", i, limit, r.end)
 		}
 	}
 }
 
-// cut is short enough for the subscribers' connections to survive.
+// cut is short enough for all connections to survive.
 func (b *broadcast) cut(length time.Duration) {
 	b.t.Logf("cut for %v", length)
 	b.partition(length)
-	b.nextProbe += length + backWithin
 	b.wantNewsWithin(backWithin)
-	for _, c := range b.monitor.Open() {
-		if got, want := c.Stats().RTTSmoothed, 4*b.path.delay; got > want*5/4+5*time.Millisecond { // each end has the delay
-			b.t.Errorf("a client reports a round trip of %v on a path of %v", got, want)
-		}
-	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for i, r := range b.viewers {
@@ -276,32 +234,12 @@ func (b *broadcast) setUnplugged(unplugged bool) {
 	}
 }
 
-func (b *broadcast) stopAfterCut() {
-	b.cutSubscribers(b.seconds(14.5, 16))
-	time.Sleep(b.seconds(0, 0.2))
-	b.wantDrained()
-}
-
-func (b *broadcast) stopDuringCut() {
-	length := b.seconds(6, 10)
-	b.reading.Go(func() { b.cutSubscribers(length) })
-	time.Sleep(2 * time.Second)
-	b.wantDrained()
-}
-
-// wantDrained lets Shutdown give up only a subscriber without Reconnect, whose next probe is too far away.
-func (b *broadcast) wantDrained() {
-	if b.stopBroker(); b.gaveUp && b.viewers[0].reconnects {
-		b.t.Error("Shutdown says that something may not have arrived")
-	}
-	for _, r := range b.viewers {
-		r.owed = r.reconnects
-	}
-}
-
-func (b *broadcast) stopBroker() {
+func (b *broadcast) stopBroker(wantDrained bool) {
 	b.stop(25 * time.Second)
 	b.stopped, b.gaveUp = true, !b.life().drained
+	if b.life().drained != wantDrained {
+		b.t.Errorf("Shutdown says that everything has arrived: %t, want %t", b.life().drained, wantDrained)
+	}
 }
 
 // replayWithStaleToken lets a replay need a new control stream while the token is refused.
@@ -324,16 +262,13 @@ func (b *broadcast) replayWithStaleToken() {
 	}
 	time.Sleep(b.seconds(1.5, 20))
 	b.stale.Store(false)
-	b.read(ctx, sub, true)
+	b.read(ctx, sub)
 	time.Sleep(backWithin)
 	stopOthers := b.stopReading
 	b.stopReading = func() { cancel(); stopOthers() }
 }
 
 func (b *broadcast) finish() {
-	if b.nextProbe > 0 && !b.stopped {
-		b.wantNewsWithin(b.nextProbe + backWithin)
-	}
 	b.stopPublishing()
 	b.publishing.Wait()
 	time.Sleep(time.Second)
@@ -347,7 +282,7 @@ func (b *broadcast) finish() {
 			InOrder, Cut bool
 		}
 		got := outcome{len(lacks), inOrder, !errors.Is(r.end, context.Canceled) && !errors.Is(r.end, io.EOF)}
-		if diff := cmp.Diff(outcome{InOrder: true}, got); diff != "" && (r.owed || !b.gaveUp) {
+		if diff := cmp.Diff(outcome{InOrder: true}, got); diff != "" && !b.gaveUp {
 			b.t.Errorf("subscriber %d, ended by %v (-want +got):\n%s", i, r.end, diff)
 		}
 	}

@@ -1,8 +1,6 @@
 package model_test
 
 import (
-	"cmp"
-	"hash/crc32"
 	"net"
 	"sync/atomic"
 	"time"
@@ -18,8 +16,6 @@ type path struct {
 	// Full packets are lost in that direction for the clients' sockets up to this port. Later sockets get another route,
 	// because nothing discovers the MTU of a simulated network.
 	narrowUp, narrowDown atomic.Int64
-	shortfall            atomic.Int64 // how far below a full packet the hole begins, if not at narrowPacket
-	lossPercent          atomic.Int64
 }
 
 const (
@@ -50,9 +46,7 @@ func (e pathEnd) WriteTo(packet []byte, to net.Addr) (int, error) {
 	if client.IP.Equal(brokerAddr.IP) {
 		client, narrow = e.LocalAddr().(*net.UDPAddr), &e.path.narrowUp
 	}
-	most := fullPacket - cmp.Or(e.path.shortfall.Load(), fullPacket-narrowPacket)
-	unlucky := int64(crc32.ChecksumIEEE(packet)%100) < e.path.lossPercent.Load() // the bytes are encrypted
-	if unlucky || int64(len(packet)) > most && int64(client.Port) <= narrow.Load() {
+	if len(packet) > narrowPacket && int64(client.Port) <= narrow.Load() {
 		return len(packet), nil
 	}
 	return e.PacketConn.WriteTo(packet, to)

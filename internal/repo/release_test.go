@@ -313,7 +313,11 @@ func TestReleasedDataOpens(t *testing.T) {
 		}
 		for _, file := range yamlFiles(t, filepath.Join(dir, "presets")) {
 			if isGrid(file) {
-				uses = append(uses, use{"presets/" + file, "matrix run --dry-run --grid presets/" + file, "cases", 0})
+				line := "\ncases  "
+				if filepath.Base(file) == "suspects.yml" { // an investigation has one case
+					line = "\nsuspects  "
+				}
+				uses = append(uses, use{"presets/" + file, "matrix run --dry-run --grid presets/" + file, line, 0})
 			}
 		}
 		for _, u := range uses {

@@ -15,7 +15,7 @@ const concurrentFlag = "--abreast"
 // The arrivals must be Poisson, because with equal intervals one side could always come second. A head that takes more CPU time
 // also delays base, so p50 understates such a regression, while the server's CPU time shows all of it.
 func concurrent(c *workload.PlannedCase) bool {
-	return (c.Cost || c.Scout) && c.Case.CanRunConcurrently()
+	return (c.Cost || c.Scout) && c.Case.CanRunAbreast()
 }
 
 // canRunConcurrently is CanTakeTurns for such a case. More than two servers would not fit on a CPU, and two that are running already

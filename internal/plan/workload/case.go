@@ -172,9 +172,9 @@ func (c Case) LatencyKind() LatencyKind {
 	return KindQueueingDelay
 }
 
-// CanRunConcurrently reports whether two trials of the case can publish on the same CPUs at the same time. At constant intervals, one of
+// CanRunAbreast reports whether two trials of the case can publish on the same CPUs at the same time. At constant intervals, one of
 // them could always come just after the other.
-func (c Case) CanRunConcurrently() bool {
+func (c Case) CanRunAbreast() bool {
 	steady := c.Load == LoadOpen && Has(&c, LatencyResult) && !Has(&c, VaryingRate) // bursts would take the CPUs from each other
 	return steady && c.Arrival == ArrivalPoisson && c.Topology != TopologyCluster
 }

@@ -67,7 +67,7 @@ func (t Turn) check(c *workload.Case, total int64) error {
 	if t.Sliced && (!runsize.CanSlice(c) || total > 0) {
 		return cli.Usagef("leave --slices out", "--slices needs a lossless --load saturate in one process, without --total")
 	}
-	if t.Concurrent && !c.CanRunConcurrently() {
+	if t.Concurrent && !c.CanRunAbreast() {
 		return cli.Usagef("leave --abreast out", "--abreast needs a steady --rate with --arrival poisson")
 	}
 	if t.Of > 0 && !t.Sliced && !t.Concurrent && !c.CanTakeTurns() {

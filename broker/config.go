@@ -135,7 +135,7 @@ type Config struct {
 	// arrive at an average of at least 16 KiB/s. Time during which the broker is not reading the
 	// client's streams does not count. If zero, 20 s.
 	//
-	// FrameTimeout should exceed endpoint.Config.ProgressTimeout, the time needed to detect a path
+	// FrameTimeout should exceed endpoint.Config.ProgressTimeout, the least time needed to detect a path
 	// that no longer carries full-size packets. Otherwise a client on such a path is wrongly told
 	// that it sent too slowly.
 	FrameTimeout time.Duration

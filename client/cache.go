@@ -76,6 +76,7 @@ func (c *Client) cacheRequest(
 	defer cache.mu.unlock()
 
 	if cache.stream == nil {
+		c.link.willSend(conn.quicConn)
 		cache.stream, err = c.openStream(ctx, conn.quicConn)
 		if err != nil {
 			return nil, err

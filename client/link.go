@@ -15,7 +15,7 @@ import (
 // A link is what a Client with Reconnect knows of its broker, so that all its connections act on what one has learnt. A
 // client comes back in three steps:
 //
-//  1. A check waits until the broker answers, and closes the connections on which it does not (link_watch.go).
+//  1. A check waits until the broker answers, and moves or closes the connections on which it does not (link_watch.go).
 //  2. Subscriptions and workers replace their streams (retry).
 //  3. Workers write once the subscriptions are back (settle), which would otherwise miss their messages.
 type link struct {

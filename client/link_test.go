@@ -124,8 +124,8 @@ func TestSoundConnectionsAreKept(t *testing.T) {
 			must(c.NewPublisher(ctx))
 			<-c.link.ask().done
 			pass(time.Minute)
-			if got := n.sockets.Load(); got != 2 {
-				t.Errorf("round trip of %v: %d connections were dialled, want 2", rtt, got)
+			if got := n.sockets.Load(); got != 3 {
+				t.Errorf("round trip of %v: %d sockets were opened, want one for the sentinel and two for the publisher", rtt, got)
 			}
 		})
 	}

@@ -2,10 +2,15 @@ package client
 
 import (
 	"context"
+	"io"
 	"math"
 	"math/rand/v2"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/quic-go/quic-go"
 
 	"felix/internal/felix/transport"
 	"felix/internal/felix/wire"
@@ -13,26 +18,32 @@ import (
 
 // QUIC alone is slow to find that a connection is dead. A ping can be too short to draw a stateless reset, and a broker with
 // a new key has none that counts. Silence proves nothing either: a broker that was only frozen goes on without a loss. So a
-// connection is given up only if it is silent while another one is answered. transport.Conn.Pulse says what counts as an
-// answer, and the transport itself closes a connection that is answered while its data is stuck.
+// connection is given up only if it is silent while another one is answered.
+//
+// QUIC is also slow to go on after a cut, because a sender whose congestion window is full doubles its pauses. In an MTU black
+// hole it never goes on. So the client moves the connection to a new path, which loses nothing, and replaces it only if that fails.
 
 const (
 	// sentinelPing is as long as it can be if a client is to be back within 2 s, because every ping costs the broker CPU time.
-	// The rest of those 2 s goes to the longest wait for the answer, the call that follows it, and the handshakes.
+	// The rest of those 2 s goes to the longest wait for the answer, the knock that follows it, and the handshakes.
 	sentinelPing = 1440 * time.Millisecond
 	// pingPhases is the number of moments in that time, by the wall clock, at which clients ping. Waking up costs a broker
 	// more than answering, so pings should come together, but not so many that they fill its socket buffer.
 	pingPhases = 6
-	// watchPeriod is the time between two looks at the connections during an outage.
+	// pingsPerRound says how often all connections are called, to find one that is stuck by itself.
+	pingsPerRound = 4
+	// watchPeriod is the time between two pings during an outage.
 	watchPeriod = 200 * time.Millisecond
 	// leastAnswerTime is how long an answer may take, apart from its round trips.
 	leastAnswerTime = 80 * time.Millisecond
 	// maxUnanswered is how many calls in a row a connection may leave unanswered while others answer.
 	maxUnanswered = 7
+	// maxUnsent is the same after a long silence, for a connection that can neither send them nor move. Its next probe is far away.
+	maxUnsent = 2
 	// dialPatience is how long a dial runs alone. By then it repeats its packets too seldom, but it may just be slow.
 	dialPatience = 2200 * time.Millisecond
-	// callPeriod is the time between two calls on a silent sentinel, which a restarted broker answers with a reset.
-	callPeriod = 800 * time.Millisecond
+	// callPeriod is the time between two knocks on a silent sentinel, which a restarted broker answers with a reset.
+	callPeriod = 600 * time.Millisecond
 	// silentDialPeriod is the least time before each dial while the sentinel is only silent. Such a dial finds a broker whose
 	// resets do not count. It must be rare, or a broker that is slow for a moment drowns in the handshakes of all its clients.
 	silentDialPeriod = 5 * time.Second
@@ -40,7 +51,11 @@ const (
 
 // watch runs a check whenever one is asked for, or the sentinel has ended or is silent.
 func (l *link) watch(ctx context.Context) {
-	for hopeless := false; l.awaitSuspicion(ctx, hopeless); {
+	for hopeless := false; ; {
+		stuck := l.awaitSuspicion(ctx, hopeless)
+		if ctx.Err() != nil {
+			return
+		}
 		l.mu.Lock()
 		current := l.nextCheck
 		l.nextCheck = &check{done: make(chan struct{})}
@@ -50,7 +65,7 @@ func (l *link) watch(ctx context.Context) {
 		}
 		l.mu.Unlock()
 
-		answers, err := l.findBroker(ctx)
+		answers, err := l.findBroker(ctx, stuck)
 		if hopeless = l.client.isFinal(err); hopeless && !answers {
 			current.err = err
 		}
@@ -58,9 +73,9 @@ func (l *link) watch(ctx context.Context) {
 	}
 }
 
-// awaitSuspicion blocks until a check is due, and returns false if ctx is done. If a dial is hopeless, the end of the
-// sentinel is no reason for one.
-func (l *link) awaitSuspicion(ctx context.Context, hopeless bool) bool {
+// awaitSuspicion blocks until a check is due or ctx is done. It reports whether the reason is a connection that is stuck by
+// itself. If a dial is hopeless, the end of the sentinel is no reason.
+func (l *link) awaitSuspicion(ctx context.Context, hopeless bool) (stuck bool) {
 	conn := l.sentinel.Load().quicConn
 	ended := conn.Context().Done()
 	if hopeless {
@@ -76,46 +91,62 @@ func (l *link) awaitSuspicion(ctx context.Context, hopeless bool) bool {
 		}
 		return false
 	}
-	// Unlike pings, calls must not come together: quic-go sends only a few resets at a time.
-	patience := leastAnswerTime + answerTime(conn) + rand.N(2*leastAnswerTime)
-	for {
+	// Unlike pings, knocks must not come together: quic-go sends only a few resets at a time.
+	spread := rand.N(2 * leastAnswerTime)
+	var round []*ear // called at the last ping
+	for pings := 1; ; pings++ {
 		begin := time.Now()
 		pause := begin.Add(-l.phase).Truncate(sentinelPing).Add(sentinelPing + l.phase).Sub(begin)
-		if l.inOutage() && !hopeless {
+		hurried := l.inOutage() && !hopeless
+		if hurried {
 			pause = min(pause, watchPeriod)
 		}
 		if !undisturbedFor(pause) {
 			break
 		}
-		ear := listenTo(conn)
-		conn.Ping() // if it cannot, the call below does the asking
+		if slices.ContainsFunc(round, (*ear).waits) {
+			return true
+		}
+		pulse, patience := conn.Pulse(), leastAnswerTime+answerTime(conn)+spread
+		silent := func() bool { return !hasEnded(conn) && conn.Pulse() == pulse }
+		if round = nil; pings%pingsPerRound == 0 && !hurried {
+			round = l.listenToAll()
+			for _, e := range round {
+				e.call()
+			}
+		} else {
+			conn.Ping() // if it cannot, the check does the asking
+		}
 		if !undisturbedFor(patience) {
 			break
 		}
-		if ear.waits() {
-			if call(conn); !undisturbedFor(callPeriod) {
+		late := silent() // perhaps for a cut, after which the broker's next probe may be far away
+		if late {
+			if conn.Knock(); !undisturbedFor(callPeriod) {
 				break
 			}
 		}
 		overslept := time.Since(begin) > pause+patience+sentinelPing // this process was frozen, and has heard old packets
-		if ear.waits() || overslept {
+		if silent() || overslept {
 			l.doubt()
+		}
+		if late || overslept {
 			break
 		}
 		l.noteIfBack()
 	}
-	return ctx.Err() == nil
+	return false
 }
 
 // findBroker blocks until the broker answers, a dial meets a final error or ctx is done. err is that of the last dial.
-func (l *link) findBroker(ctx context.Context) (answers bool, err error) {
-	if l.callRoll(ctx) && l.sentinel.Load().alive() {
+func (l *link) findBroker(ctx context.Context, stuck bool) (answers bool, err error) {
+	if l.callRoll(ctx, maxUnanswered, stuck) && l.sentinel.Load().alive() {
 		return true, nil
 	}
 	for !answers && ctx.Err() == nil && !l.client.isFinal(err) {
 		var scout *authStream
 		scout, err = l.scout(ctx)
-		answers = l.callRoll(ctx)
+		answers = l.callRoll(ctx, maxUnsent, false)
 		switch {
 		case scout == nil:
 		case l.sentinel.Load().alive():
@@ -138,7 +169,7 @@ func (l *link) scout(ctx context.Context) (*authStream, error) {
 	found, failed := make(chan *authStream), make(chan error)
 	ears := l.listenToAll()
 	sentinel := listenTo(l.sentinel.Load().quicConn)
-	ticker := time.NewTicker(watchPeriod)
+	ticker := time.NewTicker(leastAnswerTime)
 	defer ticker.Stop()
 	farewell := time.After(l.timeToFarewell())
 	calls := time.NewTicker(callPeriod)
@@ -151,6 +182,7 @@ func (l *link) scout(ctx context.Context) (*authStream, error) {
 		return time.After(silentDialPeriod + rand.N(silentDialPeriod/2))
 	}
 	pending := holdOff() // while it is not nil, no dial begins
+	sentinel.knock()
 	for pause := l.backoff.pause(); ; {
 		due := pause
 		if pending != nil {
@@ -163,21 +195,24 @@ func (l *link) scout(ctx context.Context) (*authStream, error) {
 		case <-sentinelEnded:
 			sentinelEnded, pending = nil, nil
 		case <-calls.C:
-			call(sentinel.conn)
+			if sentinel.mute() && sentinelEnded != nil { // so only a dial can find the broker
+				pending = nil
+			}
+			sentinel.knock()
 		case <-pending:
 			pending = nil
 		case s := <-found:
 			return s, nil
 		case err := <-failed:
 			l.logFailure(err)
-			if l.client.isFinal(err) || slices.ContainsFunc(ears, ear.heard) {
+			if l.client.isFinal(err) || slices.ContainsFunc(ears, (*ear).heard) {
 				return nil, err
 			}
 			if sentinelEnded == nil {
 				pending = nil
 			}
 		case <-farewell:
-			giveUp(ears)
+			giveUp(ears, func(e *ear) bool { return !e.heard() })
 		case <-ticker.C:
 			if sentinel.heard() {
 				return nil, nil
@@ -226,60 +261,62 @@ func (l *link) dialSentinel(ctx context.Context) (*authStream, error) {
 	return l.client.dialConn(ctx, "client", wire.Series{})
 }
 
-// callRoll reports whether the broker answers. If so, every connection has been answered or has ended.
-func (l *link) callRoll(ctx context.Context) bool {
-	all := l.listenToAll()
-	called := all
-	for range maxUnanswered {
-		callAll(ctx, called)
-		witness := slices.IndexFunc(called, ear.heard)
+// callRoll reports whether the broker answers. If so, every connection has been answered or has ended. One that can
+// neither send nor move gets only so many calls.
+func (l *link) callRoll(ctx context.Context, unsent int, stuck bool) bool {
+	waiting := l.listenToAll()
+	called := waiting
+	for n := 1; ; n++ {
+		// A connection whose packets leave and draw nothing stays, because the broker has probably forgotten it. So does one that
+		// is stuck again, because each move lets a few small packets through a black hole, and so hides it.
+		callAll(ctx, called, func(e *ear) bool {
+			return n > 1 && !e.witness && (e.heard() || e.mute()) && (!stuck || !e.conn.MovedWithLargePackets())
+		})
+		witness := slices.IndexFunc(called, (*ear).heard)
 		if witness < 0 || ctx.Err() != nil {
 			return false
 		}
-		called = []ear{listenTo(called[witness].conn)}
-		for _, e := range all {
-			if e.waits() {
-				called = append(called, e)
-			}
-		}
-		if len(called) == 1 {
+		giveUp(waiting, func(e *ear) bool { return e.waits() && (n >= maxUnanswered || n >= unsent && e.mute() && e.stranded) })
+		fresh := listenTo(called[witness].conn)
+		if waiting = slices.DeleteFunc(waiting, func(e *ear) bool { return !e.waits() }); len(waiting) == 0 {
 			return true
 		}
+		fresh.witness = true
+		called = append([]*ear{fresh}, waiting...)
 	}
-	giveUp(called[1:])
-	return true
 }
 
-// giveUp closes the connections that are still silent.
-func giveUp(ears []ear) {
+// giveUp closes the connections that are lost.
+func giveUp(ears []*ear, lost func(*ear) bool) {
 	for _, e := range ears {
-		if e.waits() {
+		if lost(e) {
 			e.conn.CloseWithError(transport.CodeShutdown, "no answer on this connection")
 		}
 	}
 }
 
-// callBytes are the beginning of an auth frame, which is long enough to draw a stateless reset.
-var callBytes = wire.AppendMessage(nil, wire.Auth{Token: string(make([]byte, 64))})[:64]
-
-// call makes the broker answer on conn. It begins a stream with callBytes, and resets it once they should have left. The
-// reset passes even a closed flow control window, and the ping a full congestion window.
-func call(conn *transport.Conn) {
-	defer conn.Ping()
-	if s, err := conn.OpenStream(); err == nil {
-		_ = s.TryWriteAll(callBytes)
-		time.AfterFunc(leastAnswerTime/2, func() { abandon(s) })
-	}
-}
-
-// callAll calls on each connection, and gives the broker time to answer.
-func callAll(ctx context.Context, ears []ear) {
+// callAll calls on each connection, and gives the broker time to answer. It also tries to move some.
+func callAll(ctx context.Context, ears []*ear, moves func(*ear) bool) {
 	var limit time.Duration
 	for _, e := range ears {
 		limit = max(limit, answerTime(e.conn))
-		call(e.conn)
 	}
-	awaitCondition(ctx, limit, func() bool { return !slices.ContainsFunc(ears, ear.waits) })
+	probing, cancel := context.WithTimeout(ctx, limit)
+	var moving sync.WaitGroup
+	defer moving.Wait()
+	defer cancel()
+	for _, e := range ears {
+		move := moves(e) && !e.moved // the broker needs two round trips to follow
+		e.moved, e.stranded = false, false
+		e.knock() // a call is too short to draw a stateless reset
+		if e.call(); move {
+			moving.Go(func() {
+				err := e.conn.Move(probing)
+				e.moved, e.stranded = err == nil, err != nil
+			})
+		}
+	}
+	awaitCondition(ctx, limit, func() bool { return !slices.ContainsFunc(ears, (*ear).waits) })
 }
 
 // answerTime returns how long an answer may take. A freeze of the broker inflates the smoothed round trip for a long time.
@@ -290,28 +327,62 @@ func answerTime(conn *transport.Conn) time.Duration {
 
 // An ear notices whether a connection shows a sign of life.
 type ear struct {
-	conn   *transport.Conn
-	before uint64
+	conn     *transport.Conn
+	before   quic.ConnectionStats
+	answered atomic.Bool
+	witness  bool // it is called only to show that the broker is still there
+
+	sent            uint64 // packets before the last knock
+	moved, stranded bool   // whether a move at the last call has succeeded or failed
 }
 
-func listenTo(conn *transport.Conn) ear { return ear{conn, conn.Pulse()} }
+func listenTo(conn *transport.Conn) *ear { return &ear{conn: conn, before: conn.ConnectionStats()} }
 
-// Both heard and waits are false for a connection that has ended.
-func (e ear) heard() bool { return !hasEnded(e.conn) && listenTo(e.conn) != e }
-func (e ear) waits() bool { return !hasEnded(e.conn) && listenTo(e.conn) == e }
+// call resets a new stream, upon which the broker ends its half. Unlike an ack, that needs room in its congestion window.
+func (e *ear) call() {
+	if s, err := e.conn.OpenStream(); err == nil {
+		s.CancelWrite(quic.StreamErrorCode(transport.CodeDone))
+		go func() {
+			_, _ = io.Copy(io.Discard, s) // any end will do
+			e.answered.Store(true)
+		}()
+	}
+}
+
+// heard reports whether any packet has come, and waits whether no answer has. An answer can wait behind data, so that counts
+// too. Both are false for a connection that has ended.
+func (e *ear) heard() bool {
+	return !hasEnded(e.conn) && e.conn.ConnectionStats().PacketsReceived != e.before.PacketsReceived
+}
+func (e *ear) waits() bool {
+	return !hasEnded(e.conn) && !e.answered.Load() && !e.conn.Carried(e.before)
+}
+
+func (e *ear) knock() {
+	e.sent = e.conn.ConnectionStats().PacketsSent
+	e.conn.Knock()
+}
+
+// mute reports whether not even the last knock has left, as when the congestion window is full.
+func (e *ear) mute() bool { return e.conn.ConnectionStats().PacketsSent == e.sent }
 
 func hasEnded(conn *transport.Conn) bool { return conn.Context().Err() != nil }
 
-func (l *link) listenToAll() []ear {
+func (l *link) listenToAll() (ears []*ear) {
 	l.mu.Lock()
+	defer l.mu.Unlock()
 	l.conns = slices.DeleteFunc(l.conns, hasEnded)
-	conns := slices.Clone(l.conns)
-	l.mu.Unlock() // Pulse can sleep
-	ears := make([]ear, len(conns))
-	for i, conn := range conns {
-		ears[i] = listenTo(conn)
+	for _, conn := range l.conns {
+		ears = append(ears, listenTo(conn))
 	}
 	return ears
+}
+
+// willSend readies a connection that can fill its congestion window. l may be nil.
+func (l *link) willSend(conn *transport.Conn) {
+	if l != nil {
+		_ = conn.PrepareMove() // without a second path, the connection is replaced after a cut
+	}
 }
 
 // enrol makes a new connection known. l may be nil.

@@ -334,6 +334,7 @@ func (c *Client) openPublishStreams(ctx context.Context) ([]*transport.Conn, []*
 			if err != nil {
 				return err
 			}
+			c.link.willSend(first.conn)
 			conns[i] = first.conn
 			connStreams[0] = first
 			for j := 1; j < perConn; j++ {

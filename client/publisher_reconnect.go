@@ -36,6 +36,7 @@ func (s *publishSlot) openStream(ctx context.Context, c *Client, series wire.Ser
 	if err != nil {
 		return nil, err
 	}
+	c.link.willSend(first.conn)
 	s.conn.Store(first.conn)
 	return first, nil
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"runtime"
 
 	"felix/internal/felix/fifo"
 	"felix/internal/felix/wire"
@@ -181,7 +182,7 @@ func (s *Subscription) readLoop() {
 func (s *Subscription) fillQueue() error {
 	decoder := eventDecoder{id: s.ID(), scope: s.scope} // s.decoder belongs to Next's goroutine
 	var ev Events
-	for {
+	for frames := 1; ; frames++ {
 		// Decode now to count the messages and to keep malformed frames out of the queue. Next
 		// decodes the frame again for the payloads, which is cheaper than queueing a slice of
 		// payloads with every frame.
@@ -199,6 +200,9 @@ func (s *Subscription) fillQueue() error {
 		wake(s.queue.changed)
 		if s.queue.policy == PolicyBlock {
 			s.awaitRoom()
+		} else if frames%(s.queue.capacity/4+1) == 0 {
+			// The backlog after a cut is read without a pause, and would fill the queue before a waiting Next gets to run.
+			runtime.Gosched()
 		}
 	}
 }

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"io"
 	"net"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/quic-go/quic-go"
 
 	"felix/internal/felix/transport"
@@ -65,6 +67,36 @@ func TestDropPolicies(t *testing.T) {
 				st = s.Stats()
 				if st.Messages != messages+1 || st.Messages != st.DeliveredMsgs+st.DroppedMsgs || st.QueuedMsgs != 0 {
 					t.Errorf("stats at the end = %+v", st)
+				}
+			})
+		})
+	}
+}
+
+// A backlog comes all at once, as after a cut. An application that is waiting for it is not too slow.
+func TestBacklogReachesAWaitingReader(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	const frames = 4 * defaultSubQueueCapacity
+	for _, policy := range []Policy{PolicyDropNew, PolicyDropOld} {
+		t.Run(policy.String(), func(t *testing.T) {
+			script := feed(func(_ *fakeStream, _ wire.Subscribe, _ uint64, s *quic.SendStream) {
+				s.Write(events(0, "first"))
+				time.Sleep(time.Second)
+				var backlog []byte
+				for i := range uint64(frames) {
+					backlog = append(backlog, events(1+i, "x")...)
+				}
+				s.Write(backlog)
+				s.Close()
+			})
+			subscribing(t, script, func(c *Config) { c.SubQueuePolicy = policy }, func(t *testing.T, c *Client) {
+				s := subscribe(t, c)
+				for err := error(nil); err == nil; {
+					_, err = s.Next(within(t, time.Minute))
+				}
+				st := s.Stats()
+				if diff := cmp.Diff([]uint64{1 + frames, 0}, []uint64{st.DeliveredMsgs, st.DroppedMsgs}); diff != "" {
+					t.Errorf("delivered and dropped (-want +got):\n%s", diff)
 				}
 			})
 		})

@@ -20,6 +20,7 @@ import (
 
 	"felix/broker"
 	"felix/client"
+	"felix/client/endpoint"
 	"felix/internal/testkit/racetest"
 )
 
@@ -33,13 +34,15 @@ func TestDeliveriesResumeInTimeAtLength(t *testing.T) {
 func runTroubles(t *testing.T, seeds int) {
 	for seed := range seeds {
 		trouble := troubles[seed%len(troubles)]
-		t.Run(fmt.Sprint(seed, " ", trouble.name), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				b := startBroadcast(t, rand.New(rand.NewPCG(uint64(seed), 2)), trouble.reconnects)
-				trouble.happen(b)
-				b.finish()
+		for _, packetSize := range []int{fullPacket, 0} { // with the default size, a connection that has moved comes back
+			t.Run(fmt.Sprint(seed, " ", trouble.name, " ", packetSize), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					b := startBroadcast(t, rand.New(rand.NewPCG(uint64(seed), 2)), trouble.reconnects, packetSize)
+					trouble.happen(b)
+					b.finish()
+				})
 			})
-		})
+		}
 	}
 }
 
@@ -54,7 +57,8 @@ var troubles = []struct {
 }{
 	{"a short cut", false, func(b *broadcast) { b.cut(b.seconds(0.5, 10)) }},
 	{"a cut beyond the progress timeout", false, func(b *broadcast) { b.cut(b.seconds(11, 19)) }},
-	{"one cut after another", false, func(b *broadcast) { b.cut(b.seconds(4, 12)); b.cut(b.seconds(4, 12)) }},
+	{"one short cut after another", false, func(b *broadcast) { b.cut(b.seconds(2, 6)); b.cut(b.seconds(2, 6)) }},
+	{"one cut after another", true, func(b *broadcast) { b.cut(b.seconds(4, 12)); b.cut(b.seconds(4, 12)) }},
 	{"a cut near the idle timeout", true, func(b *broadcast) { b.partition(b.seconds(20, 40)); b.wantNewsWithin(backWithin) }},
 	{"a black hole towards the clients", true, func(b *broadcast) { b.narrow(&b.path.narrowDown); b.wantNewsWithin(blackHoleWithin) }},
 	{"a black hole towards the broker", true, func(b *broadcast) { b.narrow(&b.path.narrowUp); b.wantNewsWithin(blackHoleWithin) }},
@@ -62,21 +66,56 @@ var troubles = []struct {
 		b.narrow(&b.path.narrowUp, &b.path.narrowDown)
 		b.wantNewsWithin(2 * blackHoleWithin)
 	}},
-	{"a stop just after a cut", false, func(b *broadcast) {
-		b.cutSubscribers(b.seconds(14.5, 16))
-		time.Sleep(b.seconds(0, 0.2))
-		b.stopBroker(true)
+	{"a black hole just below the packet size", true, func(b *broadcast) {
+		b.path.shortfall.Store(10 + b.random.Int64N(80))
+		b.narrow(pick(b.random, &b.path.narrowUp, &b.path.narrowDown))
+		b.wantNewsWithin(blackHoleWithin)
+		b.wantNewsWithin(blackHoleWithin)
+		b.wantNewsWithin(backWithin)
 	}},
-	{"a stop during a cut", false, func(b *broadcast) {
-		length := b.seconds(6, 10)
-		b.reading.Go(func() { b.cutSubscribers(length) })
-		time.Sleep(2 * time.Second)
-		b.stopBroker(true)
+	{"a black hole that no move mends", true, func(b *broadcast) {
+		pick(b.random, &b.path.narrowUp, &b.path.narrowDown).Store(everyPort)
+		time.Sleep(time.Minute) // a new connection could not even shake hands
+		if b.path.packetSize > narrowPacket && b.losses.Load() == 0 {
+			b.t.Error("no client has reported a loss")
+		}
+		b.path.narrowUp.Store(0)
+		b.path.narrowDown.Store(0)
+		b.gaveUp = b.path.packetSize > narrowPacket // a subscription that is replaced
+		b.wantNewsWithin(blackHoleWithin)
 	}},
+	{"a cut after a long time of losses", true, func(b *broadcast) {
+		b.path.lossPercent.Store(5)
+		time.Sleep(2 * time.Minute)
+		b.path.lossPercent.Store(0)
+		b.cut(b.seconds(3, 25))
+	}},
+	{"a cut in one direction", true, func(b *broadcast) {
+		direction := pick(b.random, &b.path.narrowUp, &b.path.narrowDown)
+		b.path.shortfall.Store(fullPacket)
+		direction.Store(everyPort)
+		time.Sleep(b.seconds(1, 20))
+		direction.Store(0)
+		b.wantNewsWithin(backWithin)
+	}},
+	{"a crash after a cut", true, func(b *broadcast) {
+		b.cut(b.seconds(3, 10))
+		b.kill()
+		time.Sleep(b.seconds(0, 3))
+		b.start()
+		b.gaveUp = true // what was on its way
+		b.wantNewsWithin(backWithin)
+	}},
+	{"a stop just after a cut", true, (*broadcast).stopAfterCut},
+	{"a stop just after a cut that not all mend", false, (*broadcast).stopAfterCut},
+	{"a stop during a cut", true, (*broadcast).stopDuringCut},
+	{"a stop during a cut that not all mend", false, (*broadcast).stopDuringCut},
 	{"a stop that a cut outlasts", false, func(b *broadcast) {
 		b.setUnplugged(true)
 		time.Sleep(2 * time.Second)
-		b.stopBroker(false)
+		if b.stopBroker(); !b.gaveUp {
+			b.t.Error("Shutdown says that everything has arrived")
+		}
 	}},
 	{"another call's token is refused during a replay", true, (*broadcast).replayWithStaleToken},
 }
@@ -89,11 +128,16 @@ type broadcast struct {
 	publisher *client.Publisher
 	viewers   []*viewer
 	clients   []*client.Client
-	stale     atomic.Bool // the clients' tokens are refused
+	redials   bool              // the publisher has Reconnect
+	monitor   *endpoint.Monitor // of the clients
+	nextProbe time.Duration     // how much longer a connection without Reconnect may wait for the cuts so far
+	losses    atomic.Int64      // that the clients have reported
+	stale     atomic.Bool       // the clients' tokens are refused
 
 	stopPublishing, stopReading func()
 	publishing, reading         sync.WaitGroup
 	acked                       []int // guarded by mu
+	failed                      error // the latest of a publish; guarded by mu
 	mu                          sync.Mutex
 	stopped, gaveUp             bool // by Shutdown
 }
@@ -104,6 +148,8 @@ type viewer struct {
 	newest       time.Time // when the last of them was published
 	disconnected error
 	end          error
+	reconnects   bool
+	owed         bool // it must have everything, even if Shutdown has given up another
 }
 
 const subscribers = "subscribes"
@@ -112,9 +158,10 @@ func (b *broadcast) seconds(least, most float64) time.Duration {
 	return time.Duration((least + b.random.Float64()*(most-least)) * float64(time.Second))
 }
 
-func startBroadcast(t *testing.T, r *rand.Rand, reconnects bool) *broadcast {
+func startBroadcast(t *testing.T, r *rand.Rand, reconnects bool, packetSize int) *broadcast {
 	b := &broadcast{random: r, size: pick(r, 2000, 3000), world: newWorld(t, broker.Config{LogCapacity: 4096, SubscriberQueueCapacity: 4096})}
-	b.path = &path{delay: pick(r, time.Millisecond, 5*time.Millisecond, 15*time.Millisecond)}
+	b.path = &path{delay: pick(r, time.Millisecond, 5*time.Millisecond, 15*time.Millisecond), packetSize: packetSize}
+	b.monitor = endpoint.NewMonitor(0)
 	b.start()
 	every := pick(r, 50*time.Millisecond, 100*time.Millisecond, 330*time.Millisecond)
 	t.Logf("%d bytes every %v, with a delay of %v", b.size, every, b.path.delay)
@@ -125,10 +172,11 @@ func startBroadcast(t *testing.T, r *rand.Rand, reconnects bool) *broadcast {
 	for i := range 3 {
 		sub, err := b.connect(subscribers, reconnects || i > 0).Subscribe(readCtx, orders, client.SubscribeOptions{Notices: true})
 		b.must(err)
-		b.read(readCtx, sub)
+		b.read(readCtx, sub, reconnects || i > 0)
 	}
 	var err error
-	b.publisher, err = b.connect(publishingClient, reconnects || r.IntN(2) == 0).NewPublisher(publishCtx)
+	b.redials = reconnects || r.IntN(3) > 0
+	b.publisher, err = b.connect(publishingClient, b.redials).NewPublisher(publishCtx)
 	b.must(err)
 	b.publishing.Go(func() {
 		for n := 0; publishCtx.Err() == nil; n++ {
@@ -150,8 +198,9 @@ func (b *broadcast) connect(owner string, reconnects bool) *client.Client {
 			}
 			return shortToken(orders.Tenant)
 		}}
+	c.Transport.Monitor = b.monitor
 	if reconnects {
-		c.Reconnect = &client.Reconnect{}
+		c.Reconnect = &client.Reconnect{OnLoss: func(error) { b.losses.Add(1) }}
 	}
 	connected, err := client.Dial(b.t.Context(), c)
 	b.must(err)
@@ -164,19 +213,23 @@ func (b *broadcast) publish(ctx context.Context, n, size int) {
 	message := make([]byte, size)
 	binary.BigEndian.PutUint64(message, uint64(n))
 	binary.BigEndian.PutUint64(message[8:], uint64(time.Now().UnixNano()))
-	if ack, err := b.publisher.Publish(ctx, orders, [][]byte{message}, client.AckPerBatch); err == nil {
-		b.publishing.Go(func() {
-			if ack.Wait(ctx) == nil {
-				b.mu.Lock()
-				defer b.mu.Unlock()
-				b.acked = append(b.acked, n)
-			}
-		})
-	}
+	ack, err := b.publisher.Publish(ctx, orders, [][]byte{message}, client.AckPerBatch)
+	b.publishing.Go(func() {
+		if err == nil {
+			err = ack.Wait(ctx)
+		}
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		if err != nil {
+			b.failed = err
+			return
+		}
+		b.acked = append(b.acked, n)
+	})
 }
 
-func (b *broadcast) read(ctx context.Context, sub *client.Subscription) {
-	r := &viewer{}
+func (b *broadcast) read(ctx context.Context, sub *client.Subscription, reconnects bool) {
+	r := &viewer{reconnects: reconnects}
 	b.viewers = append(b.viewers, r)
 	b.reading.Go(func() {
 		for r.end == nil {
@@ -191,30 +244,40 @@ func (b *broadcast) read(ctx context.Context, sub *client.Subscription) {
 	})
 }
 
-// wantNewsWithin checks that in so much time each subscriber gets a message that is published after the call.
+// wantNewsWithin checks that in so much time each subscriber gets a message that is published after the call. Without
+// Reconnect, QUIC's next probe must be due by then.
 func (b *broadcast) wantNewsWithin(limit time.Duration) {
 	since := time.Now()
 	time.Sleep(limit)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for i, r := range b.viewers {
-		if !r.newest.After(since) {
+		if !r.newest.After(since) && (r.reconnects && b.redials || limit > b.nextProbe+backWithin/2) {
 			b.t.Errorf("subscriber %d has got no new message in %v (error: %v)", i, limit, r.end)
 		}
 	}
 }
 
-// cut is short enough for all connections to survive.
+// cut is short enough for all connections with Reconnect to survive.
 func (b *broadcast) cut(length time.Duration) {
 	b.t.Logf("cut for %v", length)
 	b.partition(length)
+	b.nextProbe += length + backWithin
 	b.wantNewsWithin(backWithin)
+	for _, c := range b.monitor.Open() {
+		if got, want := c.Stats().RTTSmoothed, 4*b.path.delay; got > want*5/4+5*time.Millisecond { // each end has the delay
+			b.t.Errorf("a client reports a round trip of %v on a path of %v", got, want)
+		}
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for i, r := range b.viewers {
 		if r.disconnected != nil {
 			b.t.Errorf("subscriber %d has lost a sound connection: %v", i, r.disconnected)
 		}
+	}
+	if b.redials && b.failed != nil {
+		b.t.Errorf("a publish has failed: %v", b.failed)
 	}
 }
 
@@ -234,12 +297,32 @@ func (b *broadcast) setUnplugged(unplugged bool) {
 	}
 }
 
-func (b *broadcast) stopBroker(wantDrained bool) {
+func (b *broadcast) stopAfterCut() {
+	b.cutSubscribers(b.seconds(14.5, 16))
+	time.Sleep(b.seconds(0, 0.2))
+	b.wantDrained()
+}
+
+func (b *broadcast) stopDuringCut() {
+	length := b.seconds(6, 10)
+	b.reading.Go(func() { b.cutSubscribers(length) })
+	time.Sleep(2 * time.Second)
+	b.wantDrained()
+}
+
+// wantDrained lets Shutdown give up only a subscriber without Reconnect, whose next probe is too far away.
+func (b *broadcast) wantDrained() {
+	if b.stopBroker(); b.gaveUp && b.viewers[0].reconnects {
+		b.t.Error("Shutdown says that something may not have arrived")
+	}
+	for _, r := range b.viewers {
+		r.owed = r.reconnects
+	}
+}
+
+func (b *broadcast) stopBroker() {
 	b.stop(25 * time.Second)
 	b.stopped, b.gaveUp = true, !b.life().drained
-	if b.life().drained != wantDrained {
-		b.t.Errorf("Shutdown says that everything has arrived: %t, want %t", b.life().drained, wantDrained)
-	}
 }
 
 // replayWithStaleToken lets a replay need a new control stream while the token is refused.
@@ -262,13 +345,16 @@ func (b *broadcast) replayWithStaleToken() {
 	}
 	time.Sleep(b.seconds(1.5, 20))
 	b.stale.Store(false)
-	b.read(ctx, sub)
+	b.read(ctx, sub, true)
 	time.Sleep(backWithin)
 	stopOthers := b.stopReading
 	b.stopReading = func() { cancel(); stopOthers() }
 }
 
 func (b *broadcast) finish() {
+	if b.nextProbe > 0 && !b.stopped {
+		b.wantNewsWithin(b.nextProbe + backWithin)
+	}
 	b.stopPublishing()
 	b.publishing.Wait()
 	time.Sleep(time.Second)
@@ -282,7 +368,7 @@ func (b *broadcast) finish() {
 			InOrder, Cut bool
 		}
 		got := outcome{len(lacks), inOrder, !errors.Is(r.end, context.Canceled) && !errors.Is(r.end, io.EOF)}
-		if diff := cmp.Diff(outcome{InOrder: true}, got); diff != "" && !b.gaveUp {
+		if diff := cmp.Diff(outcome{InOrder: true}, got); diff != "" && (r.owed || !b.gaveUp) {
 			b.t.Errorf("subscriber %d, ended by %v (-want +got):\n%s", i, r.end, diff)
 		}
 	}

@@ -1,7 +1,11 @@
 package model_test
 
 import (
+	"cmp"
+	"hash/crc32"
+	"math"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -12,19 +16,24 @@ import (
 
 // A path gives a world full packets, the default times, a delay and MTU black holes.
 type path struct {
-	delay time.Duration
-	// Full packets are lost in that direction for the clients' sockets up to this port. Later sockets get another route,
-	// because nothing discovers the MTU of a simulated network.
+	delay      time.Duration
+	packetSize int
+	// Full packets are lost in that direction for the clients' sockets up to this port. Later sockets and spare ones get
+	// another route, because nothing discovers the MTU of a simulated network.
 	narrowUp, narrowDown atomic.Int64
+	shortfall            atomic.Int64 // how far below a full packet the hole begins, if not at narrowPacket
+	lossPercent          atomic.Int64
+	dialled              sync.Map // the ports from which a handshake has begun
 }
 
 const (
 	fullPacket   = 1400
 	narrowPacket = 1250
+	everyPort    = math.MaxInt64
 )
 
 func (p *path) transport(w *world, addr func() *net.UDPAddr) endpoint.Config {
-	return endpoint.Config{PacketSize: fullPacket, PacketSizeAnywhere: true,
+	return endpoint.Config{PacketSize: p.packetSize, PacketSizeAnywhere: true,
 		ListenPacket: func(string, string) (net.PacketConn, error) {
 			return pathEnd{w.net.NewEndpoint(addr(), simnet.NodeBiDiLinkSettings{LatencyFunc: p.latency}), p}, nil
 		}}
@@ -46,7 +55,15 @@ func (e pathEnd) WriteTo(packet []byte, to net.Addr) (int, error) {
 	if client.IP.Equal(brokerAddr.IP) {
 		client, narrow = e.LocalAddr().(*net.UDPAddr), &e.path.narrowUp
 	}
-	if len(packet) > narrowPacket && int64(client.Port) <= narrow.Load() {
+	most := fullPacket - cmp.Or(e.path.shortfall.Load(), fullPacket-narrowPacket)
+	unlucky := int64(crc32.ChecksumIEEE(packet)%100) < e.path.lossPercent.Load() // the bytes are encrypted
+	const longHeader = 0x80
+	if packet[0]&longHeader != 0 {
+		e.path.dialled.Store(client.Port, true)
+	}
+	_, dialled := e.path.dialled.Load(client.Port)
+	inHole := dialled && int64(client.Port) <= narrow.Load() || narrow.Load() == everyPort
+	if unlucky || inHole && int64(len(packet)) > most {
 		return len(packet), nil
 	}
 	return e.PacketConn.WriteTo(packet, to)

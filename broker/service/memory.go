@@ -242,20 +242,22 @@ func (w *memoryWatch) checkHeap() {
 		return
 	}
 	w.updateLimit() // clients may have come since the last update
-	if w.nearlyFull() && (transport.QUICIsTested() || w.overBudget()) {
+	if w.nearlyFull() && (transport.QUICIsTested() || w.unexplained()) {
 		w.service.broker.CloseMostUnread(w.limit / 8)
 	}
 }
 
-// overBudget reports whether the heap is above the broker's own limit even without its garbage. With an untested quic-go, only
-// that shows that unread data takes too much, because the connections know no more than an upper bound.
-func (w *memoryWatch) overBudget() bool {
-	over := func() bool { return int64(heapBytes()) > w.service.currentBudget(w.listener).ordinary() }
-	if !over() {
+// unexplained reports whether the live heap is larger than all that the broker knows of, with the allowance for unread data.
+// With an untested quic-go, only that shows that unread data takes too much, because the connections know just an upper bound.
+func (w *memoryWatch) unexplained() bool {
+	m, held := w.service.currentBudget(w.listener), w.service.broker.Stats()
+	m.RingBytes, m.CacheBytes, m.UnfinishedBytes = held.RingBytes, held.CacheBytes, held.UnfinishedBytes
+	m.SubscriberTotal = held.SubscriberHeld
+	if int64(heapBytes()) <= m.ordinary() {
 		return false
 	}
 	runtime.GC()
-	return over()
+	return int64(heapBytes()) > m.ordinary()
 }
 
 // nearlyFull reports whether the heap, with its garbage, is above three quarters of the limit.

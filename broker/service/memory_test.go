@@ -142,7 +142,7 @@ func testFullHeap(t *testing.T) {
 	case <-time.After(300 * time.Millisecond):
 	}
 
-	ballast := make([]byte, s.Memory().Sum()+64<<20)
+	ballast := make([]byte, s.Memory().Sum()-8<<20) // below the limit, so that the broker acts in time
 	defer runtime.KeepAlive(ballast)
 	wantClosedForUnreadData(t, c)
 }

@@ -52,11 +52,12 @@ type Config struct {
 	// connections always share the listener's socket.
 	Shared *SharedSocket
 
-	// ProgressTimeout closes a connection whose data has made no progress for this long, or for ten round trips if
-	// that is longer, although the peer answers its pings. quic-go cannot recover from such an MTU black hole.
+	// ProgressTimeout closes a connection whose full packets have been lost for this long, or for ten round trips if
+	// that is longer, although small ones are acked. quic-go cannot recover from such an MTU black hole. If lost packets fill
+	// the congestion window, only the peer's keep-alives tell it from a cut, which takes three to six times as long.
 	// IsNoProgress recognizes the resulting error. The timeout applies only to connections that may
-	// send packets larger than 1200 bytes. If zero, 10 s; if negative, nothing watches the data, and after a
-	// cut it can wait for as long again. On a connection that was quiet before, the detection can take up to 4 s longer.
+	// send packets larger than 1200 bytes. If zero, 10 s; if negative, nothing watches the data.
+	// On a connection that was quiet before, the detection can take up to 4 s longer.
 	ProgressTimeout time.Duration
 
 	// IdleTimeout closes a connection that has received nothing for this long. The smaller of the two

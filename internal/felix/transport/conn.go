@@ -22,8 +22,8 @@ type Conn struct {
 	cfg    Config
 	remote netip.AddrPort // the peer's address when the connection began
 	sock   *socket
-	loop   *runLoop // nil if quic-go lacks its fields
-	pulse  pulse
+	paths  paths
+	moved  atomic.Bool // either end has used another address, so the socket has not counted everything
 
 	// Optional parts of the statistics.
 	peer      *peer      // the socket's counters for the remote address; nil if the socket has none
@@ -44,11 +44,8 @@ var connNumber atomic.Uint64 // source of connection IDs
 
 // newConn wraps an established connection. The caller must then call startAccepted or startDialled.
 func newConn(qc *quic.Conn, sock *socket, p *peer, cfg Config) *Conn {
-	loop, err := newRunLoop(qc)
-	warnOfField(cfg.Logger, err, "cannot follow the progress of data, so a cut lasts longer and an MTU black hole stalls for good")
 	return &Conn{
 		Conn:      qc,
-		loop:      loop,
 		id:        fmt.Sprintf("c%d", connNumber.Add(1)),
 		pair:      pairName(qc),
 		cfg:       cfg,
@@ -148,7 +145,7 @@ func (c *Conn) sampleUntilDone() {
 		monitorTick = monitorTicker.C
 	}
 
-	progress := newWatchdog(c.cfg.ProgressTimeout)
+	progress := watchdog{timeout: c.cfg.ProgressTimeout}
 	progressTimer := time.NewTimer(progress.interval())
 	defer progressTimer.Stop()
 	if c.cfg.ProgressTimeout < 0 {
@@ -160,9 +157,13 @@ func (c *Conn) sampleUntilDone() {
 		case <-c.Context().Done():
 			return
 		case <-progressTimer.C:
-			if stuck := progress.watch(c); stuck && c.cfg.closesIfStuck() {
+			c.hasMoved() // the peer may be back before anybody asks
+			if stuck := progress.look(c.ConnectionStats()); stuck && c.cfg.closesIfStuck() {
 				c.closeForNoProgress()
 				return
+			}
+			if progress.wantsAck() && c.cfg.closesIfStuck() {
+				c.Ping()
 			}
 			progressTimer.Reset(progress.untilNextLook(time.Now()))
 		case <-monitorTick:
@@ -197,7 +198,7 @@ func (c *Conn) release() {
 		return
 	}
 	time.Sleep(c.lingerTime())
-	c.closeErr = c.releaseSocket()
+	c.closeErr = errors.Join(c.paths.close(), c.releaseSocket())
 }
 
 // maxLinger limits how long the socket stays open after its connection was closed; see Close.

@@ -46,8 +46,8 @@ func (c *Conn) whySocketStatsInexact() string {
 	if reason := c.sock.udp.peers.whyInexact(c.peer); reason != "" {
 		return reason
 	}
-	if addrPort(c.RemoteAddr()) != c.remote {
-		return "the peer moved to another address"
+	if c.hasMoved() {
+		return "the connection moved to another address"
 	}
 	return ""
 }

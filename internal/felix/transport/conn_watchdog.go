@@ -3,226 +3,172 @@ package transport
 import (
 	"errors"
 	"fmt"
-	"sync"
+	"hash/maphash"
 	"time"
 
 	"github.com/quic-go/quic-go"
 )
 
-// A connection is alive if the data that waits for it makes progress. Only if none waits does the ack of a ping show as
-// much, and a packet that merely arrives shows nothing. So a connection can fail in two ways:
+// A connection can fail in two ways, which QUIC's public counters tell apart:
 //
-//   - It is silent: its Pulse stands still although it pings. The path may be cut or the peer frozen, and both may come
-//     back. So the watchdog only keeps asking. It is for those who know more to give up: a client whose other connections
-//     are answered, or a broker that must stop.
-//   - It is stuck: its pings are acked, and its data is not. That is an MTU black hole, a path that has begun to drop
-//     full packets. quic-go never reduces its packet size, so the watchdog closes the connection.
+//   - It is silent. The path may be cut or the peer frozen, and both may come back. It is for those who know more to give
+//     up: a client whose other connections are answered, or a broker that must stop.
+//   - It is stuck: small packets pass, and full ones do not. That is an MTU black hole. quic-go never reduces the packet size
+//     of a path, so the watchdog closes the connection.
 
-// Pulse returns a number that changes whenever the peer acks a packet or sends new data. A peer that only pings, or repeats
-// itself, does not hear us.
-func (c *Conn) Pulse() uint64 {
-	p := &c.pulse
-	packets := c.ConnectionStats().PacketsReceived
-	p.mu.Lock()
-	count, unchanged := p.count, p.packets == packets
-	p.mu.Unlock()
-	if unchanged {
-		return count
-	}
-	var acked, received int64
-	held := c.loop.hold(func() {
-		packets, acked, received = c.ConnectionStats().PacketsReceived, *c.loop.largestAcked, *c.loop.highestReceived
-	})
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if !held || acked > p.acked || received > p.received { // a loop that never rests has more to do than pings
-		p.count++
-	}
-	p.packets, p.acked, p.received = max(p.packets, packets), max(p.acked, acked), max(p.received, received)
-	return p.count
-}
-
-// pulse is what Pulse has seen so far.
+// A pulse is the part of the counters that an ack changes.
 type pulse struct {
-	mu              sync.Mutex
-	count, packets  uint64
-	acked, received int64
+	latest, smoothed, deviation time.Duration
+	packets                     uint64 // 0 unless the round trip is steady
 }
 
-// A piece is a range of bytes in a stream.
-type piece struct{ stream, begin, end int64 }
+// Pulse returns a number that differs from an earlier one if the peer has acked a packet in between. A peer that only pings, or
+// repeats itself, does not hear us.
+func (c *Conn) Pulse() uint64 { return maphash.Comparable(pulseSeed, pulseOf(c.ConnectionStats())) }
 
-// A backlog is the data that waited at one moment: in each stream, what lies below an offset.
-type backlog map[int64]int64
+var pulseSeed = maphash.MakeSeed()
 
-func backlogOf(waiting []piece) backlog {
-	b := backlog{}
-	for _, p := range waiting {
-		b[p.stream] = max(b[p.stream], p.end)
+// pulseOf relies on each ack bringing a sample of the round trip. Where all samples are alike, as in a simulation, any packet
+// has to count.
+func pulseOf(s quic.ConnectionStats) pulse {
+	const steady = 10 * time.Microsecond // rounding keeps the deviation from reaching 0
+	p := pulse{latest: s.LatestRTT, smoothed: s.SmoothedRTT, deviation: s.MeanDeviation}
+	if s.MeanDeviation < steady {
+		p.packets = s.PacketsReceived
 	}
-	return b
+	return p
 }
 
-// bytesIn returns how much of b is still waiting.
-func (b backlog) bytesIn(waiting []piece) (bytes int64) {
-	for _, p := range waiting {
-		bytes += max(0, min(p.end, b[p.stream])-p.begin)
-	}
-	return bytes
+// ackedSince reports whether p shows an ack. A move changes the pulse too, because quic-go then assumes a round trip.
+func (p pulse) ackedSince(before pulse) bool {
+	const assumed = 100 * time.Millisecond
+	moved := p.latest == assumed && p.deviation == 0 && before.latest != assumed
+	return p != before && !moved
 }
 
-// A watchdog follows the data of a connection that is in trouble. While an ack is overdue, it keeps asking for one: quic-go
-// doubles its pauses, so after a cut it would stay silent for up to as long again.
+// Carried reports whether more data has got through since an earlier moment, in either direction, than a probe timeout sends.
+func (c *Conn) Carried(since quic.ConnectionStats) bool {
+	const probes = 2 * maxPacketSize
+	now := c.ConnectionStats()
+	return beyondAcks(now.BytesReceived-since.BytesReceived, now.PacketsReceived-since.PacketsReceived) > probes ||
+		beyondAcks(now.BytesSent-since.BytesSent, now.PacketsSent-since.PacketsSent) > probes && pulseOf(now).ackedSince(pulseOf(since))
+}
+
+// beyondAcks returns how many bytes some packets have had beyond those of as many acks.
+func beyondAcks(bytes, packets uint64) int64 {
+	const ackSize = 64
+	return int64(bytes) - int64(packets)*ackSize
+}
+
+// A watchdog looks at the counters of a connection from time to time, to find out whether it is stuck.
 type watchdog struct {
 	timeout time.Duration
-	counted quic.ConnectionStats // at the last look
-	quiet   bool                 // next to no full packets were sent before that look
-	last    look
-
-	backlog backlog // nil if no data is followed
-	left    int64   // its bytes at the last look
-	credit  int64   // the bytes that may yet be sent before the end of the backlog is no longer progress
+	last    quic.ConnectionStats
+	tried   bool // a full packet was sent just before the last look
 	stall   stall
-	silent  int // looks since the last one that has found a new ack
 }
 
-// A stall is the time since a backlog has last made progress.
+// A stall is the time since full packets were sent without a sign that any has arrived.
 type stall struct {
-	length time.Duration // a sum of intervals, so that a pause of this process is not held against the peer
-	// The others count only while the peer answers.
-	answers       int // looks that have found a new ack
-	sent, arrived int64
-}
-
-// progresses reports whether enough has arrived. A few packets are a little shorter than the rest, and can slip through a
-// black hole.
-func (s stall) progresses() bool { return s.arrived >= fullPayload && s.arrived >= s.sent/maxTries }
-
-// A look is the state of a connection's sending side.
-type look struct {
-	troubled bool // an ack is overdue, or losses have shrunk the congestion window
-	acked    int64
-	sent     int64 // bytes since the last look, beyond those that acks could have had
-	waiting  []piece
-	rtt      time.Duration
+	length  time.Duration // a sum of intervals, so that a pause of this process is not held against the peer
+	refuted int           // looks at which acks have shown that the full packets are lost
+	excused bool          // the last look has shown neither that nor progress
+	// A sender whose congestion window is full of lost packets gets no ack. It only hears the peer's keep-alives.
+	heard, retried bool // the peer was heard, and full packets were sent after that
+	ignored        int  // how often the peer was then heard again
 }
 
 const (
-	// The time between two looks is a part of the timeout, or of the default if that is shorter. Without a look, a connection
-	// is back after twice the length of a cut. So even a quiet one is late by at most half of its interval and one more look.
+	// The time between two looks is a part of the timeout, or of the default if that is shorter.
 	looksWhileStalled = 25
 	looksWhileBusy    = 10
 	// quietFactor is how much less often a quiet connection is looked at. With thousands of them, the looks would otherwise
 	// wake more goroutines than the messages do.
 	quietFactor = 3
 
-	// narrowWindow is a congestion window below which losses are suspicious. A black hole brings it down to two packets.
-	narrowWindow = 32 * maxPacketSize
 	// fullPayload is the least data in a full packet.
 	fullPayload = minPacketSize * 9 / 10
-	// maxTries is how many bytes a path that makes progress may take for each that arrives.
-	maxTries = 4
-	// minAnswers is how often the peer must answer in vain. Each answer makes quic-go send the data again.
-	minAnswers = 5
+	// probeBytes is more than probe timeouts send between two looks.
+	probeBytes = 32 * maxPacketSize
+	// chatter is how many packets may come between two looks for pings and keep-alives alone.
+	chatter = 3
+	// minRefuted is more than the end of a cut brings, and minIgnored more than a second cut or one lost ack does.
+	minRefuted, minIgnored = 4, 2
 	// minRoundTrips is how many tries the data gets on a path so long that the timeout would allow fewer.
 	minRoundTrips = 10
-	// looksPerRepeat says how often a silent peer gets data in place of a ping, which is too short to draw a stateless reset.
-	looksPerRepeat = 3
+	// timeoutsWithoutAck make the default idle timeout, after which a peer that does not hear us at all has fallen silent.
+	timeoutsWithoutAck = 3
 )
 
-func newWatchdog(timeout time.Duration) *watchdog { return &watchdog{timeout: timeout} }
-
-// interval returns the time until the next look.
+// interval returns the time until the next look, which is long enough for the ack of a packet.
 func (w *watchdog) interval() time.Duration {
 	period := max(min(w.timeout, defaultProgressTimeout), looksWhileStalled*time.Millisecond)
-	switch {
-	case w.backlog != nil:
-		return period / looksWhileStalled
-	case w.quiet && !w.last.troubled:
-		return quietFactor * period / looksWhileBusy
+	interval := period / looksWhileBusy
+	if w.stall.length > 0 {
+		interval = period / looksWhileStalled
+	} else if !w.tried {
+		interval *= quietFactor
 	}
-	return period / looksWhileBusy
+	return max(interval, 3*w.last.MinRTT)
 }
 
 // untilNextLook shortens the interval of a quiet connection a little, so that many of them share one wake-up of the process.
 func (w *watchdog) untilNextLook(now time.Time) time.Duration {
 	const wakeupsPerInterval = 16
 	interval := w.interval()
-	if !w.quiet || w.backlog != nil {
+	if w.tried || w.stall.length > 0 {
 		return interval
 	}
 	return now.Add(interval).Truncate(interval / wakeupsPerInterval).Sub(now)
 }
 
-// watch takes a look at c, asks for an ack if one is overdue, and reports whether c is stuck.
-func (w *watchdog) watch(c *Conn) (stuck bool) {
-	const maxAckSize = 256 // usually an ack has a few dozen bytes, after losses more
-	now, before := c.ConnectionStats(), w.counted
-	packets := now.PacketsSent - before.PacketsSent
-	l := look{rtt: now.SmoothedRTT, sent: max(0, int64(now.BytesSent-before.BytesSent)-int64(packets*maxAckSize))}
-	w.quiet = l.sent < minPacketSize
-	if packets == 0 && !w.last.troubled && w.backlog == nil {
+// look takes in the counters, and reports whether the connection is stuck.
+func (w *watchdog) look(now quic.ConnectionStats) (stuck bool) {
+	before, interval, s := w.last, w.interval(), &w.stall
+	sent, received := now.BytesSent-before.BytesSent, int64(now.PacketsReceived-before.PacketsReceived)
+	tries := beyondAcks(sent, now.PacketsSent-before.PacketsSent) >= fullPayload
+	was, is := pulseOf(before), pulseOf(now)
+	if !tries && !w.tried { // no ack is due, so a mere packet is none
+		was.packets, is.packets = 0, 0
+	}
+	acked := is.ackedSince(was)
+	w.last, w.tried = now, tries
+
+	// A packet that a probe timeout repeats does not count as lost, so the losses are also held against the acks.
+	lost, lostBytes := int64(now.PacketsLost-before.PacketsLost), int64(now.BytesLost-before.BytesLost)
+	mostly := 3*lostBytes > int64(sent) || 3*lost > 2*(received-chatter) && sent < probeBytes
+	losesFull := lost > 0 && lostBytes >= lost*fullPayload
+	refuted := losesFull && mostly
+	// Keep-alives can outnumber a few losses, but not twice in a row.
+	if s.excused = losesFull && !mostly && received <= 2*chatter && s.refuted > 0 && !s.excused; s.excused {
+		s.length += interval
 		return false
 	}
-	var overdue bool
-	held := c.loop.hold(func() {
-		losing := now.PacketsLost > before.PacketsLost && now.CongestionWindow < narrowWindow
-		overdue, l.acked = c.loop.overdue(), *c.loop.largestAcked
-		if l.troubled = overdue || losing; l.troubled || w.backlog != nil {
-			l.waiting = c.loop.waiting()
-		}
-		repeats := l.acked == w.last.acked && w.silent%looksPerRepeat == looksPerRepeat-1
-		if overdue && repeats {
-			c.loop.repeatOldest()
-		} else if overdue {
-			c.loop.letPingPass()
-		}
-	})
-	if !held {
+	if acked && !refuted || s.length == 0 && !tries {
+		*s = stall{}
 		return false
 	}
-	if overdue {
-		c.queuePing()
+	if s.length == 0 {
+		interval = 1 // the stall may just have begun
 	}
-	w.counted = now
-	return w.add(l)
+	s.length += interval
+	patience := max(w.timeout, minRoundTrips*now.SmoothedRTT)
+	if acked {
+		s.refuted++
+		return s.length >= patience && s.refuted >= minRefuted
+	}
+	if received > 0 && s.retried {
+		s.ignored, s.retried = s.ignored+1, false
+	}
+	s.retried = s.retried || s.heard && tries
+	s.heard = s.heard || received > 0
+	return received > 0 && s.length >= timeoutsWithoutAck*patience && s.ignored >= minIgnored
 }
 
-// add records a look, and reports whether the connection is stuck.
-func (w *watchdog) add(l look) (stuck bool) {
-	interval, patience := w.interval(), max(w.timeout, minRoundTrips*l.rtt)
-	answered := l.acked != w.last.acked
-	w.last = look{troubled: l.troubled, acked: l.acked}
-	left := w.backlog.bytesIn(l.waiting)
-	arrived := w.left - left
-	w.stall.length += interval
-	if w.silent++; answered {
-		w.silent = 0
-		w.stall.answers++
-		w.stall.sent += l.sent
-		w.stall.arrived += arrived
-	} else if time.Duration(w.silent)*interval > patience/2 { // the path is cut, so earlier answers say nothing of it
-		w.stall = stall{length: w.stall.length}
-	}
-	// Each try cuts the data differently, so all of it may get through a hole that begins just below the packet size.
-	crawls := w.credit < 0 && l.troubled && len(l.waiting) > 0
-	if w.left = left; left == 0 && !crawls || w.stall.progresses() {
-		w.stall = stall{}
-	}
-	if answered {
-		w.credit -= l.sent
-	}
-	if left == 0 {
-		w.backlog = nil
-		if l.troubled && len(l.waiting) > 0 {
-			w.backlog = backlogOf(l.waiting)
-			w.left = w.backlog.bytesIn(l.waiting)
-		}
-		w.credit = maxTries * w.left
-	}
-	beforeTheData := int(2 * l.rtt / interval) // after a cut, so many answers can come before the first ack of data
-	inVain := answered && arrived < fullPayload
-	return inVain && w.stall.length >= patience && w.stall.answers >= minAnswers+beforeTheData
+// wantsAck reports whether a ping should follow the full packets, to show whether they are lost. It takes a stream of the peer
+// and room in the congestion window, so a short stall gets none, and a long cut only a few.
+func (w *watchdog) wantsAck() bool {
+	return w.tried && w.stall.length >= w.timeout/5 && w.stall.length <= 2*w.timeout
 }
 
 // IsNoProgress reports whether err means that either endpoint closed the connection because its full
@@ -247,7 +193,7 @@ func (c *Conn) closeForNoProgress() {
 	if c.peer != nil {
 		mtu = max(mtu, c.peer.mtu())
 	}
-	text := fmt.Sprintf("no progress for %v: the peer answers, but full packets (%d bytes) "+
+	text := fmt.Sprintf("no progress for at least %v: the peer answers, but full packets (%d bytes) "+
 		"do not seem to reach it (MTU black hole?); "+
 		"dial again with packet_size 1200 and mtu_discovery false", c.cfg.ProgressTimeout, mtu)
 	c.cfg.Logger.Warn("connection closed: "+text, "conn", c.id, "role", c.cfg.Role)

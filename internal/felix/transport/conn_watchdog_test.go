@@ -3,18 +3,20 @@ package transport
 import (
 	"context"
 	"errors"
+	"fmt"
 	"hash/crc32"
 	"io"
 	"math/rand/v2"
 	"net"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/quic-go/quic-go"
 )
 
 // narrowPair returns two connected ends. After narrow is set, the path carries only small packets.
@@ -64,11 +66,15 @@ func simulatedNarrowPair(t *testing.T, cfg Config) (narrow *atomic.Bool, dialled
 // simulatedPairThrough returns two connected ends, each of which sends through what wrap returns.
 func simulatedPairThrough(t *testing.T, cfg Config, latency time.Duration, wrap func(net.PacketConn) net.PacketConn) (dialled, accepted *Conn) {
 	t.Helper()
-	s := newSimNetwork(t, latency)
+	s := newSimNetworkOf(t, wandering(latency))
 	cfg.PacketSizeAnywhere = true
 	server, client := cfg, cfg
 	server.ListenPacket = func(string, string) (net.PacketConn, error) { return wrap(s.server), nil }
-	client.ListenPacket = func(string, string) (net.PacketConn, error) { return wrap(s.clients[0]), nil }
+	client.ListenPacket = func(string, string) (net.PacketConn, error) {
+		next := s.clients[0]
+		s.clients = s.clients[1:]
+		return wrap(next), nil
+	}
 	l, err := Listen(simServer.String(), s.id.server, server)
 	if err != nil {
 		t.Fatal(err)
@@ -191,80 +197,6 @@ func waitingIsNoBlackHole(t *testing.T) {
 	bulk(t, dialled, accepted, 1<<20)
 }
 
-func TestWatchdogSigns(t *testing.T) {
-	const full = 1400
-	// A phase is some looks, 400 ms apart. In each the peer may answer, and the oldest bytes of a long backlog may arrive.
-	type phase struct {
-		looks    int
-		answered bool // which makes quic-go send two packets
-		arrive   int64
-	}
-	for _, tt := range []struct {
-		name   string
-		rtt    time.Duration
-		phases []phase
-		want   bool
-	}{
-		{"pings pass and data does not", 0, []phase{{27, true, 0}}, true},
-		{"the same, not long enough", 0, []phase{{24, true, 0}}, false},
-		{"a few bytes slip through", 0, []phase{{27, true, 30}}, true},
-		{"a packet slips through now and then", 0, slices.Repeat([]phase{{8, true, 0}, {1, true, full}}, 3), true},
-		{"a slow path that loses half", 0, slices.Repeat([]phase{{3, false, 0}, {1, true, full}}, 50), false},
-		{"a cut", 0, []phase{{70, false, 0}}, false},
-		{"a cut, and the first tries after it fail", 0, []phase{{40, false, 0}, {4, true, 0}, {9, true, full}}, false},
-		{"bad luck before and after a cut", 0, []phase{{9, true, 0}, {40, false, 0}, {2, true, 0}, {9, true, full}}, false},
-		{"a cut, and then a black hole", 0, []phase{{40, false, 0}, {5, true, 0}}, true},
-		{"a cut of a long path", 2 * time.Second, []phase{{60, false, 0}, {9, true, 0}, {9, true, full}}, false},
-		{"a black hole on a long path", 2 * time.Second, []phase{{60, true, 0}}, true},
-	} {
-		w, got := newWatchdog(defaultProgressTimeout), false
-		l, data := look{troubled: true, rtt: tt.rtt}, piece{stream: 3, end: 100 * full}
-		for _, p := range tt.phases {
-			for range p.looks {
-				if l.sent = 0; p.answered {
-					l.acked, l.sent = l.acked+1, 2*full
-				}
-				data.begin += p.arrive
-				passing := piece{stream: 7, begin: 900 * l.acked, end: 900 * (l.acked + 1)} // short messages of another stream
-				l.waiting = []piece{data, passing}
-				got = w.add(l) || got
-			}
-		}
-		if got != tt.want {
-			t.Errorf("%s: stuck = %v, want %v", tt.name, got, tt.want)
-		}
-	}
-}
-
-func TestRunLoop(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		cut := new(atomic.Bool)
-		dialled, accepted := simulatedPairThrough(t, Config{}, time.Millisecond, func(c net.PacketConn) net.PacketConn { return cutConn{c, cut} })
-		loop, err := newRunLoop(dialled.Conn)
-		if err != nil {
-			t.Fatal(err)
-		}
-		bulk(t, dialled, accepted, 10<<10)
-		pass(100 * time.Millisecond)
-		cut.Store(true)
-		_ = writeMuch(t, dialled, 500*time.Millisecond) // fills the congestion window, and ends before the watchdog's first look
-		var waiting []piece
-		if !loop.hold(func() { waiting = loop.waiting() }) || backlogOf(waiting).bytesIn(waiting) < 10*minPacketSize {
-			t.Errorf("%v waits, want a congestion window of data", waiting)
-		}
-		cut.Store(false)
-		pulse := dialled.Pulse()
-		accepted.Ping()
-		if pass(30 * time.Millisecond); dialled.Pulse() != pulse {
-			t.Error("a ping of the peer counts as a sign of life")
-		}
-		dialled.Ping()
-		if pass(30 * time.Millisecond); dialled.Pulse() == pulse {
-			t.Error("a ping has not passed the full window")
-		}
-	})
-}
-
 // Many tunnels carry at most 1,252 bytes of UDP payload. When first packets had 1,280 bytes, handshakes failed there.
 // Now they succeed, and path MTU discovery finds the largest possible size at both ends.
 func TestNarrowPath(t *testing.T) {
@@ -290,23 +222,29 @@ func TestNarrowPath(t *testing.T) {
 	}
 }
 
-// A quiet connection is looked at seldom, and its black hole is still found soon after the timeout, even for one packet.
+// A quiet connection is looked at seldom, and its black hole is still found, even for one packet.
 func TestWatchdogOfAQuietConnection(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		narrow, dialled, _ := simulatedNarrowPair(t, Config{PacketSize: simMTU})
-		pass(time.Minute)
-		narrow.Store(true)
-		s, err := dialled.OpenUniStream()
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, _ = s.Write(make([]byte, 2000))
-		pass(defaultProgressTimeout + 4*time.Second)
-		if err := context.Cause(dialled.Context()); !IsNoProgress(err) {
-			t.Errorf("the connection has ended by %v, want the black hole", err)
-		}
-	})
+	for size, within := range map[int]time.Duration{1350: defaultProgressTimeout + 4*time.Second, 2000: defaultProgressTimeout + 4*time.Second, 50_000: withoutAcks} {
+		synctest.Test(t, func(t *testing.T) {
+			narrow, dialled, _ := simulatedNarrowPair(t, Config{PacketSize: simMTU})
+			pass(time.Minute)
+			narrow.Store(true)
+			s, err := dialled.OpenUniStream()
+			if err != nil {
+				t.Fatal(err)
+			}
+			_ = s.SetWriteDeadline(time.Now().Add(time.Millisecond))
+			_, _ = s.Write(make([]byte, size))
+			pass(within)
+			if err := context.Cause(dialled.Context()); !IsNoProgress(err) {
+				t.Errorf("%d bytes: the connection has ended by %v, want the black hole", size, err)
+			}
+		})
+	}
 }
+
+// withoutAcks is how long a black hole may last if lost packets fill the congestion window.
+const withoutAcks = time.Minute
 
 // cutConn is an end of a simulated network that loses everything while cut is set.
 type cutConn struct {
@@ -321,31 +259,107 @@ func (c cutConn) WriteTo(b []byte, to net.Addr) (int, error) {
 	return narrowConn{c.PacketConn, c.cut}.WriteTo(b, to)
 }
 
-// After a cut, quic-go's next probe can be as far away as the cut was long. The latency decides when it is due.
+// After a cut, quic-go's next probe can be as far away as the cut was long, unless the receiver moves the connection. The
+// latency decides when it is due. Either way, both ends then report the round trip of the path.
 func TestCutIsNoBlackHole(t *testing.T) {
 	const ms, s = time.Millisecond, time.Second
-	for _, latency := range []time.Duration{ms, 3 * ms, 5 * ms, 8 * ms} {
-		for _, length := range []time.Duration{5 * s, 8 * s, 9 * s, 12 * s} {
-			t.Run(length.String()+" at "+latency.String(), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					cut := new(atomic.Bool)
-					dialled, accepted := simulatedPairThrough(t, Config{PacketSize: simMTU}, latency,
-						func(c net.PacketConn) net.PacketConn { return cutConn{c, cut} })
-					bulk(t, dialled, accepted, 100<<10)
-					pass(100 * time.Millisecond)
-					cut.Store(true)
-					time.AfterFunc(length, func() { cut.Store(false) })
-					back := time.Now().Add(length)
-					if bulk(t, dialled, accepted, 100<<10); time.Since(back) > s {
-						t.Errorf("the data has arrived %v after the cut", time.Since(back))
-					}
-					pass(2 * defaultProgressTimeout)
-					if err := context.Cause(dialled.Context()); err != nil {
-						t.Errorf("the connection has ended: %v", err)
-					}
+	for _, latency := range []time.Duration{ms, 3 * ms, 5 * ms, 10 * ms} {
+		for _, length := range []time.Duration{3 * s, 5 * s, 8 * s, 9 * s, 12 * s} {
+			for _, moves := range []bool{false, true} {
+				t.Run(fmt.Sprint(length, " at ", latency, " moves ", moves), func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) { cutThrice(t, latency, length, moves) })
 				})
-			})
+			}
 		}
+	}
+}
+
+func cutThrice(t *testing.T, latency, length time.Duration, moves bool) {
+	cut := new(atomic.Bool)
+	dialled, accepted := simulatedPairThrough(t, Config{PacketSize: simMTU}, latency, func(c net.PacketConn) net.PacketConn { return cutConn{c, cut} })
+	within := length + time.Second
+	if moves {
+		within = time.Second
+	}
+	bulk(t, accepted, dialled, 100<<10)
+	rtt := accepted.Stats().RTTMin
+	for range 3 {
+		pass(100 * time.Millisecond)
+		cut.Store(true)
+		dialled.Ping()
+		time.AfterFunc(length, func() {
+			if cut.Store(false); moves {
+				if err := dialled.Move(t.Context()); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+		back := time.Now().Add(length)
+		if bulk(t, accepted, dialled, 1<<20); time.Since(back) > within {
+			t.Errorf("the data has arrived %v after the cut, want at most %v", time.Since(back), within)
+		}
+		for _, c := range []*Conn{dialled, accepted} {
+			if got := c.Stats().RTTSmoothed; got < rtt*9/10 || got > rtt+5*time.Millisecond { // a delayed ack can count in part
+				t.Errorf("%s reports a round trip of %v on a path of %v", c.LocalAddr(), got, rtt)
+			}
+		}
+	}
+	pass(withoutAcks)
+	if err := context.Cause(dialled.Context()); err != nil {
+		t.Errorf("the connection has ended: %v", err)
+	}
+}
+
+// The counters of the first socket lack what has taken the other path, even after a move back.
+func TestMoveOnRealSockets(t *testing.T) {
+	id := newIdentity(t)
+	dialled, accepted := pairOn(t, listen(t, id, Config{}), id, Config{})
+	bulk(t, accepted, dialled, 1<<20)
+	home := dialled.LocalAddr().String()
+	for range 3 {
+		if err := dialled.Move(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		for back := false; !back; {
+			dialled.paths.mu.Lock()
+			back = !dialled.paths.away
+			dialled.paths.mu.Unlock()
+			bulk(t, dialled, accepted, 1<<20)
+			bulk(t, accepted, dialled, 1<<20)
+		}
+		local, remote := dialled.Stats(), accepted.Stats()
+		if local.Local != home || remote.Remote != home || local.DatagramsSent != nil {
+			t.Errorf("from %s, the ends have %+v and %+v", home, local, remote)
+		}
+	}
+	closeConn(t, dialled)
+	if _, err := dialled.paths.spareSocket.conn.WriteTo([]byte("x"), dialled.RemoteAddr()); !errors.Is(err, net.ErrClosed) {
+		t.Errorf("the second socket is not closed: %v", err)
+	}
+}
+
+// A peer that is heard but hears nothing gives no pulse, and its path is no black hole.
+func TestCutInOneDirection(t *testing.T) {
+	for seed := range uint64(10) {
+		synctest.Test(t, func(t *testing.T) {
+			r, cut, never := rand.New(rand.NewPCG(seed, 2)), new(atomic.Bool), new(atomic.Bool)
+			dialled, accepted := simulatedPairThrough(t, Config{PacketSize: simMTU}, time.Duration(1+r.IntN(20))*time.Millisecond,
+				func(c net.PacketConn) net.PacketConn {
+					if c.LocalAddr().String() == simServer.String() {
+						return cutConn{c, cut}
+					}
+					return cutConn{c, never}
+				})
+			pass(time.Second)
+			cut.Store(true)
+			pulse := accepted.Pulse()
+			if r.IntN(2) == 0 {
+				dialled.Ping()
+			}
+			if err := writeMuch(t, accepted, 2*time.Minute); !errors.As(err, new(*quic.IdleTimeoutError)) || accepted.Pulse() != pulse {
+				t.Errorf("seed %d: ended by %v, with the pulse %v after %v", seed, err, accepted.Pulse(), pulse)
+			}
+		})
 	}
 }
 
@@ -363,9 +377,8 @@ func (c limitedConn) WriteTo(b []byte, to net.Addr) (int, error) {
 }
 
 // If the hole begins just below the packet size, lost data gets through in the end, because each try cuts it differently. The
-// connection then crawls, and must be closed as soon as one that stands still.
+// connection then crawls, and must be closed like one that stands still.
 func TestCrawlThroughABlackHoleEndsInTime(t *testing.T) {
-	const within = 15 * time.Second
 	for seed := range uint64(40) {
 		synctest.Test(t, func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 0))
@@ -376,7 +389,7 @@ func TestCrawlThroughABlackHoleEndsInTime(t *testing.T) {
 			bulk(t, dialled, accepted, 10<<10)
 			hole, large, every := simMTU-10-r.Int64N(80), 1500+r.IntN(5000), 10+r.IntN(40)
 			limit.Store(hole)
-			if age := oldestMessage(t, dialled, accepted, large, every); age > within {
+			if age := oldestMessage(t, dialled, accepted, large, every); age > withoutAcks {
 				t.Errorf("seed %d: a hole above %d bytes, and %d bytes in one of %d messages: one has waited for %v", seed, hole, large, every, age)
 			}
 		})
@@ -412,9 +425,9 @@ func TestHeavyLossIsNoBlackHole(t *testing.T) {
 	}
 }
 
-// oldestMessage sends 20 messages a second for a minute, and returns the longest time for which one has waited on a living connection.
+// oldestMessage sends 20 messages a second for two minutes, and returns the longest time for which one has waited on a living connection.
 func oldestMessage(t *testing.T, from, to *Conn, large, every int) (age time.Duration) {
-	const messages, pause, small = 1200, 50 * time.Millisecond, 100
+	const messages, pause, small = 2400, 50 * time.Millisecond, 100
 	sizeOf := func(n int) int {
 		if n%every == 0 {
 			return large

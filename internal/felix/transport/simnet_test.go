@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"math"
 	"net"
 	"os"
 	"sync"
@@ -33,11 +34,23 @@ const netCallsEnv = "TRANSPORT_TEST_NET_CALLS"
 
 func newSimNetwork(t *testing.T, latency time.Duration) *simNetwork {
 	t.Helper()
+	return newSimNetworkOf(t, simnet.NodeBiDiLinkSettings{Latency: latency})
+}
+
+// wandering is a link whose latency varies a little, as a real one does, but which keeps the packets in order.
+func wandering(latency time.Duration) simnet.NodeBiDiLinkSettings {
+	start := time.Now()
+	return simnet.NodeBiDiLinkSettings{LatencyFunc: func(simnet.Packet) time.Duration {
+		return latency + time.Duration(float64(50*time.Microsecond)*math.Sin(1000*time.Since(start).Seconds()))
+	}}
+}
+
+func newSimNetworkOf(t *testing.T, link simnet.NodeBiDiLinkSettings) *simNetwork {
+	t.Helper()
 	if os.Getenv(netCallsEnv) != "" {
 		racetest.Elsewhere(t, "a simulated network has no sockets, so this would only repeat the plain run")
 	}
 	s := &simNetwork{net: &simnet.Simnet{Router: &simnet.PerfectRouter{}}, id: newIdentity(t)}
-	link := simnet.NodeBiDiLinkSettings{Latency: latency}
 	s.server = s.net.NewEndpoint(&simServer, link)
 	for i := range 2 {
 		s.clients = append(s.clients, s.net.NewEndpoint(&net.UDPAddr{IP: net.IPv4(10, 0, 0, byte(i+2)), Port: 4433}, link))

@@ -29,7 +29,7 @@ var remedies = []remedy{
 	}},
 	{`more --procs`, func(r *runrecord.Record, _ []string) []string { return flagOf("--procs", int64(r.Activity.CPUs)) }},
 	{`a longer (--warmup), such as (\w+)`, asWritten},
-	{`(--transport-set) (gso=on)`, asWritten},
+	{`(--transport-set) (gso=on|recv_gate_bytes=\w+)`, asWritten},
 	{`the run without (--slow|--stall)`, func(_ *runrecord.Record, match []string) []string { return []string{match[1], ""} }},
 	{`a shorter rtt in --link`, withLink(func(l *levels.Link) { l.RTT /= timesMore })},
 	{`less loss in --link`, withLink(func(l *levels.Link) { l.Loss = 0 })},

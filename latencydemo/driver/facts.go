@@ -62,6 +62,14 @@ type Facts struct {
 	FreeBytes int64 `json:"free_bytes,omitempty"`
 	// IdleLimit is the silence of a client after which the server may close its connection, or 0 for none. It does not go into the record.
 	IdleLimit time.Duration `json:"idle_limit,omitempty"`
+	// CutsOff is a known defect with which this server disconnects subscribers that are behind, but within its limits.
+	CutsOff Defect `json:"cuts_off,omitzero"`
+}
+
+// Defect is a known fault of a server. The zero value is none.
+type Defect struct {
+	Text string `json:"text"` // a clause that follows what has happened
+	Hint string `json:"hint"` // how to avoid it, and how to tell it from other causes
 }
 
 // DropCounter is an optional interface for a Driver whose server counts the messages that it drops.

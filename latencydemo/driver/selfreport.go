@@ -60,6 +60,12 @@ type SelfReport struct {
 	Resident   int64          // bytes of memory
 	Collector  *time.Duration // for how long the garbage collector has stopped it
 	Disk       *time.Duration // for how long the handling of messages has waited for the disk
+	Expiry     *time.Duration // for how long it has removed expired keys in place of handling messages
+	// Paused is about how long it has made publishers wait for subscribers of the load that are not the benchmark's, summed over the
+	// publishers' connections.
+	Paused *time.Duration
+	// SlowReader names the subscriber with most of those waits. It goes into the record: quote what a user has chosen, and mask secrets.
+	SlowReader string
 	// HeapOnly says that Resident is only what the node has allocated. It then shows growth, but is not the memory that the node takes.
 	HeapOnly bool
 	// Heap is set for a node that takes up a heap bit by bit, whatever it holds, as a JVM does.

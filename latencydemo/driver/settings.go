@@ -28,6 +28,8 @@ type Setting struct {
 	// SlowReader is SlowCutOff or SlowDrops if the setting is a limit at which the server does that to a slow subscriber. A trial
 	// in which it happens names the setting and its value.
 	SlowReader string
+	// Deadline says that this limit is a time, which a subscriber can exceed with any backlog.
+	Deadline bool
 	// ServerKey is the name in the server's own configuration, if that differs from Name.
 	ServerKey string
 }

@@ -74,6 +74,9 @@ func (t *Signals) decisiveStalls() stalls {
 // first if they rest on what a stall cannot show, and stand in if the stalls have no known cause.
 func (t *Signals) causesOf(all stalls, overall []*runrecord.Bottleneck) (found []*runrecord.Bottleneck) {
 	counted := []runrecord.BottleneckCode{runrecord.BottleneckQuota, runrecord.BottleneckLoss, runrecord.BottleneckServerStopped}
+	if expiring(t) != nil { // keys that expire in every second stand out in no stall
+		counted = append(counted, runrecord.BottleneckServerCPU)
+	}
 	if len(overall) > 0 && slices.Contains(counted, overall[0].Code) {
 		return overall
 	}
@@ -131,8 +134,8 @@ func codeOf(sign runrecord.EpisodeSign) runrecord.BottleneckCode {
 
 // adviceFor returns what to try against stalls with a cause.
 func (t *Signals) adviceFor(code runrecord.BottleneckCode, sign runrecord.EpisodeSign) string {
-	if sign == runrecord.SignFork {
-		return "fewer snapshots, or taking them on a replica"
+	if try := adviceForSign(t.Record, sign); try != "" {
+		return try
 	}
 	return map[runrecord.BottleneckCode]string{
 		runrecord.BottleneckServerCPU:     "finding what it does at those times, with " + t.profileFlags(),
@@ -146,4 +149,13 @@ func (t *Signals) adviceFor(code runrecord.BottleneckCode, sign runrecord.Episod
 		runrecord.BottleneckOtherClients:  othersWorkAdvice,
 		runrecord.BottleneckCollector:     collectorAdvice,
 	}[code]
+}
+
+// adviceForSign returns what to try if the sign of a stall tells more than its cause, and otherwise "".
+func adviceForSign(r *runrecord.Record, sign runrecord.EpisodeSign) string {
+	return map[runrecord.EpisodeSign]string{
+		runrecord.SignFork:       "fewer snapshots, or taking them on a replica",
+		runrecord.SignExpiry:     expiryAdvice,
+		runrecord.SignSlowReader: slowReaderAdvice(slowReaderOf(r)),
+	}[sign]
 }

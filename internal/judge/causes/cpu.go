@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"felix/internal/machine/cputime"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
@@ -141,9 +142,9 @@ func (t *Signals) profileFlags() string {
 	switch {
 	case t.profilesAProxy():
 		return "the server's own address, with --pprof cpu --broker-pprof perf --out DIR for a profile"
-	case t.TopFunctions != nil && len(t.TopFunctions.Functions) > 0:
+	case t.TopFunctions != nil && len(t.TopFunctions.Functions) > 0 && cputime.Ranks(t.TopFunctions.Functions[0].Share, t.TopFunctions.Samples):
 		top := t.TopFunctions.Functions[0]
-		return fmt.Sprintf("less work in %s, which has %s of the profile", top.Name, percent(top.Share))
+		return fmt.Sprintf("less work in %s, which has %s of the profile", top.Name, cputime.Percent(top.Share, t.TopFunctions.Samples))
 	case !serverWasRunning(t.Record):
 		return "--pprof cpu --out DIR for a profile"
 	case t.Case.System == workload.SystemFelix:

@@ -166,16 +166,62 @@ func transportWindow(t *Signals) *evidence {
 	return nil
 }
 
-// congestionWindow names a window that is as large as what passes in one round trip of a long path on which little queues.
+// heldByCwnd reports whether the congestion window of s is as large as what passes in one round trip of a long path on which little
+// queues.
+func (t *Signals) heldByCwnd(s *sender) bool {
+	far := s.RTTMinNs >= int64(2*handover) && !t.QUICOnLoopback()
+	return far && !t.paced() && s.byCongestion >= spare && s.queuedNs() < 2*float64(s.RTTMinNs)
+}
+
 func congestionWindow(t *Signals) *evidence {
 	for _, s := range t.senders {
-		far := s.RTTMinNs >= int64(2*handover) && !t.QUICOnLoopback()
-		if cwnd := optional.Or(s.CwndMeanBytes, s.CwndBytes); far && !t.paced() && s.byCongestion >= spare && s.queuedNs() < 2*float64(s.RTTMinNs) {
-			return seen("more connections, or "+t.delayAdvice(), "%s sends a cwnd of %s once in %s, at a round trip of at least %s",
+		if cwnd := optional.Or(s.CwndMeanBytes, s.CwndBytes); t.heldByCwnd(&s) {
+			e := seen("more connections, or "+t.delayAdvice(), "%s sends a cwnd of %s once in %s, at a round trip of at least %s",
 				s.name(), kilobytes(cwnd), duration(s.timeFor(cwnd)), phrase.Duration(s.RTTMinNs))
+			if drops, _ := s.receiversDrops(); drops != "" {
+				e.figures += "; " + drops
+			}
+			return e
 		}
 	}
 	return nil
+}
+
+// receiveQueue names a receiver of QUIC that drops packets in bursts, although it has CPU time to spare. The sender takes that for
+// congestion. Without losses, its window would grow by a packet in each round trip, so they are the cause if that would have made it a
+// third larger.
+func receiveQueue(t *Signals) *evidence {
+	if t.machineFull() || max(t.server.load(), t.clients.load()) >= spare {
+		return nil
+	}
+	warmupNs := t.Case.WarmupNs
+	if t.Case.Warmup == nil && warmupNs == 0 { // it would have gone on while the window grew
+		warmupNs = int64(workload.MaxWarmupTime)
+	}
+	for _, s := range t.senders {
+		drops, inSocket := s.receiversDrops()
+		cwnd := optional.Or(s.CwndMeanBytes, s.CwndBytes)
+		grown := ratio(warmupNs+t.span.Length()/2, s.RTTMinNs) * float64(optional.OrZero(s.MTUBytes))
+		if drops != "" && t.heldByCwnd(&s) && float64(cwnd) <= (1-worthAThird)*grown {
+			return seen(t.receiveAdvice(&s, inSocket), "%s, and that keeps the cwnd of %s at %s", drops, s.name(), kilobytes(cwnd))
+		}
+	}
+	return nil
+}
+
+func (t *Signals) receiveAdvice(s *sender, inSocket bool) string {
+	const gate = "recv_gate_bytes=60KiB"
+	switch {
+	case inSocket:
+		return "a larger udp_recv_buffer and net.core.rmem_max at the receiver"
+	case slices.ContainsFunc(t.Config.Sockets, func(socket runrecord.Socket) bool {
+		return (socket.Role == roleServer) != (s.Role == roleServer) && socket.RecvGateBytes > 0
+	}):
+		return "a lower recv_gate_bytes at the receiver"
+	case serverWasRunning(t.Record):
+		return "--transport-set " + gate + ", and the same setting in the broker"
+	}
+	return "--transport-set " + gate + ", with which such packets wait in the socket"
 }
 
 // smallPackets names full packets that pass the kernel one by one, so that its work for each takes the CPUs.

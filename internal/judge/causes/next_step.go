@@ -1,6 +1,7 @@
 package causes
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"time"
@@ -53,8 +54,16 @@ func ToSeeServer(r *runrecord.Record) string {
 	return ask + "; or " + look
 }
 
-// NextStepForEpisodes returns what would show the cause of the episodes that have none, or "". The bottleneck may have said it.
+// NextStepForEpisodes returns what would remove the cause of the worst episode, or show that of those which have none. It returns ""
+// if there is no such step, or if the bottleneck has said it.
 func NextStepForEpisodes(r *runrecord.Record) string {
+	if len(r.Episodes) > 0 {
+		worst := slices.MaxFunc(r.Episodes, func(a, b runrecord.Episode) int { return cmp.Compare(a.Weight(), b.Weight()) })
+		said := r.Bottleneck != nil && r.Bottleneck.Code == codeOf(worst.Evidence.Sign)
+		if try := adviceForSign(r, worst.Evidence.Sign); try != "" && !said {
+			return try
+		}
+	}
 	blind := func(e runrecord.Episode) bool {
 		return e.Evidence.Sign == "" && slices.Contains(e.Evidence.Unseen, unseenServer)
 	}

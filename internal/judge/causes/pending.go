@@ -54,3 +54,15 @@ func reportPending(t *Signals) bool {
 		return len(s) > 0 && s[len(s)-1].End < t.span.To && s[len(s)-1].ServerCPUNs != serverstats.Unknown
 	})
 }
+
+// pausesOfPublishersPending is reportPending for a node that tells of its slow subscribers.
+func pausesOfPublishersPending(t *Signals) bool {
+	return slices.ContainsFunc(t.observed.Reports, func(s serverstats.Series) bool {
+		return len(s) > 0 && s[len(s)-1].End < t.span.To && s[len(s)-1].PausedNs != serverstats.Unknown
+	})
+}
+
+// expiryPending is also for the wait for the disk that would rule expired keys out.
+func expiryPending(t *Signals) bool {
+	return reportPending(t) || expiring(t) != nil && threadsPending(t)
+}

@@ -24,14 +24,17 @@ func reportedCPUNs(s *serverstats.Sample) *int64 {
 }
 func reportedCollectorNs(s *serverstats.Sample) *int64 { return serverstats.Known(s.CollectorNs) }
 func reportedDiskNs(s *serverstats.Sample) *int64      { return serverstats.Known(s.DiskNs) }
+func reportedExpiryNs(s *serverstats.Sample) *int64    { return serverstats.Known(s.ExpiryNs) }
+func reportedPausedNs(s *serverstats.Sample) *int64    { return serverstats.Known(s.PausedNs) }
 
 // reported holds the signals that the server has given. Of several nodes, each is that of the node which has most.
 type reported struct {
-	reportedServer  program // without threads, apart from one through which every message must pass
-	collector, disk reading
-	othersWork      runrecord.OthersWork // the command of other clients that took longest
-	othersWorkNs    float64              // all their commands together
-	monitors        int
+	reportedServer          program // without threads, apart from one through which every message must pass
+	collector, disk, expiry reading
+	pausedNs                float64              // for other programs' subscribers, summed over the connections of the publishers
+	othersWork              runrecord.OthersWork // the command of other clients that took longest
+	othersWorkNs            float64              // all their commands together
+	monitors                int
 
 	// Only for a stall.
 	reportedCPU reading
@@ -54,6 +57,8 @@ func (t *Signals) readReported(partOf func(node int, f figure) float64) {
 		}
 		t.collector = t.total(max(t.collector.amount, within(n.CollectorNs, reportedCollectorNs)))
 		t.disk = t.total(max(t.disk.amount, within(n.DiskNs, reportedDiskNs)))
+		t.expiry = t.total(max(t.expiry.amount, within(&n.ExpiryNs, reportedExpiryNs)))
+		t.pausedNs = max(t.pausedNs, within(&n.PausedNs, reportedPausedNs))
 		t.monitors = max(t.monitors, n.Monitors)
 		var all int64
 		for _, w := range n.Others {
@@ -138,12 +143,25 @@ func (c reportedCounter) read(o *Observed, s Span) (largest reading) {
 	return largest
 }
 
+// readPauses notes for how long a node has paused the publishers within a stall. That is a cause however usual it is.
+func (t *Signals) readPauses() {
+	for node := range t.observed.Reports {
+		ns, length := t.observed.reportedIn(t.span, node, reportedPausedNs)
+		t.pausedNs = max(t.pausedNs, ns/max(1, length)*t.ns)
+	}
+}
+
+// fits reports whether something that took ns in one piece can have been the stall.
+func (t *Signals) fits(ns float64) bool {
+	const slack = 20 * ms
+	return ns <= float64(2*t.span.Length()+slack)
+}
+
 // readEvents notes the events that can have been the stall. The server places them only to the second, so they must also fit into it.
 func (t *Signals) readEvents() {
-	const slack = 20 * ms
 	longestNs := int64(0)
 	for _, e := range t.observed.Events {
-		if !e.Within.Touches(t.span) || e.Ns > 2*t.span.Length()+slack {
+		if !e.Within.Touches(t.span) || !t.fits(float64(e.Ns)) {
 			continue
 		}
 		switch e.Kind {
@@ -180,6 +198,7 @@ func (t *Signals) standsOut(r reading) bool {
 const (
 	othersWorkAdvice = "the server without that client, or a cheaper command for it"
 	collectorAdvice  = "a larger heap, or a collector with shorter pauses"
+	expiryAdvice     = "lazyfree-lazy-expire yes for large keys, or fewer keys that expire at once"
 )
 
 func othersWork(t *Signals) *evidence {
@@ -210,6 +229,45 @@ func collecting(t *Signals) *evidence {
 	return seen(collectorAdvice, "it stops the server for %s of the time%s", percent(t.collector.rate), byItsReport)
 }
 
+// expiring names the removal of expired keys. That is work, so it is not why a server was seen to wait. Many small keys go in short
+// slices, which can add up to a stall of another cause in the same report.
+func expiring(t *Signals) *evidence {
+	waited := t.seenIdle() || !t.Many && t.cpu.known && t.idle() || !t.slight(t.diskNs)
+	if !t.standsOut(t.expiry) || t.scope == stall && (waited || !t.Many && !t.fits(t.expiry.excess)) {
+		return nil
+	}
+	return seen(expiryAdvice, "it removes expired keys for %s of the time%s", percent(t.expiry.rate), byItsReport)
+}
+
+// pausedForReader names another program's subscriber for which the server holds our publishers back. The server counts the pauses, and
+// their length is an estimate. It is too long where a subscriber only waits for a CPU, and then catches up at once.
+func pausedForReader(t *Signals) *evidence {
+	share := t.pausedNs / t.ns / float64(max(1, min(t.Case.PubConns, t.Case.Publishers)))
+	explains := t.explains(share * t.ns)
+	if t.scope != stall && !t.ofRate {
+		explains = t.partOfResult(share) >= most
+	}
+	if t.pausedNs == 0 || !explains || t.scope != stall && (t.serverLoad().load() >= usedUp || t.machineFull()) {
+		return nil
+	}
+	return seen(slowReaderAdvice("that subscriber"), "the server reports that %s reads too slowly, and pauses our publishers for about %s",
+		slowReaderOf(t.Record), t.howLong(share))
+}
+
+func slowReaderAdvice(who string) string {
+	return "the server without " + who + ", or a subject that it does not read"
+}
+
+func slowReaderOf(r *runrecord.Record) string {
+	var worst runrecord.ReportedNode
+	for _, n := range r.Reported {
+		if n.SlowReader != "" && n.PausedNs >= worst.PausedNs {
+			worst = n
+		}
+	}
+	return cmp.Or(worst.SlowReader, "another program's subscriber")
+}
+
 func reportedDisk(t *Signals) *evidence {
 	lateSync := t.delayedSync && t.Standstill && t.benchOnTime() && !t.standsOut(t.reportedCPU)
 	if t.server.seen() || t.cpu.known || !lateSync && !t.standsOut(t.disk) {
@@ -232,6 +290,8 @@ func (t *Signals) addReported(e *runrecord.Evidence) {
 		e.Command, e.ReportedNs = t.othersWork.Command, t.othersWork.Ns
 	case runrecord.SignFork:
 		e.ReportedNs = int64(t.forkNs)
+	case runrecord.SignExpiry:
+		e.ReportedNs = int64(t.expiry.excess)
 	case runrecord.SignCollector:
 		e.ReportedNs = int64(t.collector.excess)
 	case runrecord.SignReportedCPU:

@@ -46,6 +46,11 @@ func TestAServerElsewhere(t *testing.T) {
 		{"much work for others", oneThread, keys(0.6), runrecord.BottleneckOtherClients},
 		{"little work for others", oneThread, keys(0.05), runrecord.BottleneckServerCPU},
 		{"its collector", sleep, func(n *node) { n.CollectorNs = new(n.Ns / 2) }, runrecord.BottleneckCollector},
+		{"its expired keys", sleep, func(n *node) { n.ExpiryNs = n.Ns / 2 }, runrecord.BottleneckServerCPU},
+		{"a few of them", sleep, func(n *node) { n.ExpiryNs = n.Ns / 20 }, runrecord.BottleneckUnknown},
+		{"a slow subscriber", sleep, func(n *node) { n.PausedNs = n.Ns }, runrecord.BottleneckOtherClients},
+		{"one that is seldom behind", sleep, func(n *node) { n.PausedNs = n.Ns / 20 }, runrecord.BottleneckUnknown},
+		{"one that only waits for a CPU", oneThread, func(n *node) { n.PausedNs = n.Ns }, runrecord.BottleneckServerCPU},
 		{"its disk", sleep, func(n *node) { n.DiskNs = new(n.Ns / 2) }, runrecord.BottleneckServerDisk},
 	} {
 		r := recorded(t, tt.plant)
@@ -64,6 +69,9 @@ func TestNextStepForEpisodes(t *testing.T) {
 		want     string
 	}{
 		{runrecord.Evidence{Sign: runrecord.SignLoss}, nil, ""},
+		{runrecord.Evidence{Sign: runrecord.SignExpiry}, nil, "lazyfree-lazy-expire yes for large keys, or fewer keys that expire at once"},
+		{runrecord.Evidence{Sign: runrecord.SignSlowReader}, []runrecord.ReportedNode{{PausedNs: 1, SlowReader: "the client with cid 7"}, {}},
+			"the server without the client with cid 7, or a subject that it does not read"},
 		{blind, nil, "--broker-admin http://HOST:8222, with http_port: 8222 in the server; or " + rankZero},
 		{blind, []runrecord.ReportedNode{{}}, "a longer --duration; or " + rankZero},
 		{blind, []runrecord.ReportedNode{{CPUNs: new(ms)}}, rankZero},

@@ -9,6 +9,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
+	"felix/internal/small/phrase"
 )
 
 // sender is an end of a connection that sends a good part of the load, over TCP or QUIC.
@@ -75,6 +76,24 @@ func (s *sender) name() string {
 func (s *sender) loses() bool {
 	const leastLost, leastShare = 5, 0.0005
 	return s.lost >= leastLost && ratio(s.lost, s.sent) >= leastShare
+}
+
+// receiversDrops says so if the receiver has dropped every packet that s has lost, and tells whether mostly its socket has. A window
+// takes seconds to recover, so the losses of the warm-up stand in if the measurement has none.
+func (s *sender) receiversDrops() (text string, inSocket bool) {
+	const joinedInHandshake = 2 // see runrecord.WarmupLosses
+	by, warmup := optional.OrZero(s.LostBy), optional.OrZero(s.WarmupLosses)
+	lost, queue, socket, when := s.PacketsLost, optional.OrZero(by.OwnQueue), optional.OrZero(by.Kernel), ""
+	elsewhere := lost - queue - socket
+	if lost <= 0 {
+		lost, queue, when = warmup.Packets, warmup.OwnQueue, " in the warm-up"
+		elsewhere = lost - queue - joinedInHandshake
+	}
+	if queue+socket <= 0 || elsewhere > 0 || optional.OrZero(s.LinkDropped) > 0 {
+		return "", false
+	}
+	receiver := phrase.Either(s.Role == roleServer, "our subscriber", "the server")
+	return fmt.Sprintf("%s itself dropped %d of %s%s", receiver, queue+socket, phrase.Count(lost, "lost packet"), when), socket > queue
 }
 
 // queuedNs returns for how long the packets of s wait on the path, or 0.

@@ -37,6 +37,10 @@ func SignText(v *runrecord.Evidence) string {
 		return fmt.Sprintf("another client's %s ran for %s", v.Command, duration(&v.ReportedNs))
 	case runrecord.SignFork:
 		return "it reports a fork of " + duration(&v.ReportedNs)
+	case runrecord.SignExpiry:
+		return "it removed expired keys for " + duration(&v.ReportedNs)
+	case runrecord.SignSlowReader:
+		return "it paused our publishers for another program's slow subscriber"
 	case runrecord.SignCollector:
 		return "it reports " + duration(&v.ReportedNs) + " more of garbage collection than usual"
 	case runrecord.SignReportedCPU:

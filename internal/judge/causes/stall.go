@@ -50,7 +50,7 @@ type Usual struct {
 	record                                             *runrecord.Record
 	observed                                           *Observed
 	cpu, cpuWait, throttled, others, steal, lost, disk counter
-	reportedCPU, collector, reportedDisk               reportedCounter
+	reportedCPU, collector, reportedDisk, expiry       reportedCounter
 
 	elsewhere     map[int]counter // others, for the other machines
 	idleNs, endNs int64
@@ -83,7 +83,7 @@ func NewUsual(r *runrecord.Record, o *Observed, endNs int64, stalled func(Span) 
 		others: newCounter(othersCPUNs, calm), steal: newCounter(stealNs, calm), disk: newCounter(diskNs, calm),
 		lost:        newCounter(lostPackets, calmBy(lossReportedWithin)),
 		reportedCPU: newReportedCounter(o, reportedCPUNs), collector: newReportedCounter(o, reportedCollectorNs),
-		reportedDisk: newReportedCounter(o, reportedDiskNs),
+		reportedDisk: newReportedCounter(o, reportedDiskNs), expiry: newReportedCounter(o, reportedExpiryNs),
 		foregroundIO: min(1, float64(optional.OrZero(r.Activity).Server.Wait(waitfor.Disk).Ns)/max(1, o.sum(diskNs, always))),
 	}
 	u.elsewhere = othersElsewhere(optional.OrZero(r.Activity), calm)
@@ -127,8 +127,9 @@ func (u *Usual) signalsOf(s Stall) *Signals {
 		scene: scene{Stall: s, usualIdleNs: u.idleNs, diskNs: u.foregroundIO * u.disk.read(o, s.Span).excess, window: 1, late: o.latenessIn(s)},
 	}
 	t.reportedCPU, t.collector, t.disk = u.reportedCPU.read(o, s.Span), u.collector.read(o, s.Span), u.reportedDisk.read(o, s.Span)
-	t.loadEndNs = u.endNs
+	t.expiry, t.loadEndNs = u.expiry.read(o, s.Span), u.endNs
 	t.readEvents()
+	t.readPauses()
 	if !s.Many { // a server that is throttled cannot pass this message on, however often that happens to it
 		t.throttled.excess = max(t.throttled.excess, t.throttled.rate*t.ns)
 	}

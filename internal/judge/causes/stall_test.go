@@ -90,6 +90,14 @@ func (r *run) happened(kind causes.EventKind, atSecond, ns int64) {
 	r.Events = append(r.Events, causes.Event{Within: within, Ns: ns, Kind: kind, Command: "KEYS"})
 }
 
+// expire lets the server report the removal of expired keys, in each second and in that of the stall.
+func (r *run) expire(usualNs, inStallNs int64) {
+	for i := range r.Reports[0] {
+		r.Reports[0][i].ExpiryNs = usualNs
+	}
+	r.Reports[0][4].ExpiryNs = inStallNs
+}
+
 func TestCausesOfAStall(t *testing.T) {
 	const unknown = "unknown: ruled out bench, machine, network; could not see the server"
 	synced := &runrecord.Activity{Server: &runrecord.ProgramActivity{Waits: []runrecord.Wait{{Kind: waitfor.Disk, Call: "fsync", Ns: 240 * ms}}}}
@@ -137,6 +145,18 @@ func TestCausesOfAStall(t *testing.T) {
 				r.Reports[0][i].CollectorNs += 300 * ms
 			}
 		}, unknown},
+		{"a large key expires", func(r *run) { r.show(100*ms, 0); r.expire(0, 390*ms) }, "server busy: it removed expired keys for 390.0 ms"},
+		{"it does so out of sight", func(r *run) { r.expire(0, 390*ms) }, "server busy: it removed expired keys for 390.0 ms"},
+		{"keys expire all the time", func(r *run) { r.show(100*ms, 0); r.expire(250*ms, 250*ms) }, "server busy: 1.0 CPU, usually 0.1"},
+		{"a few expire", func(r *run) { r.show(100*ms, 0); r.expire(0, 30*ms) }, "server busy: 1.0 CPU, usually 0.1"},
+		{"keys expire in the second in which it sleeps", func(r *run) { r.show(0, 0); r.expire(0, 250*ms) },
+			"server stopped: asleep, while the bench ran on time"},
+		{"or in which it syncs", func(r *run) { r.show(40*ms, 60*ms); r.Activity = synced; r.expire(0, 250*ms) },
+			"server stopped: it waited for the disk for 240.0 ms in fsync, and used 0.4 CPU"},
+		{"it waits for a slow subscriber", func(r *run) { r.show(0, 0); r.Reports[0][4].PausedNs = 900 * ms },
+			"server stopped: it paused our publishers for another program's slow subscriber"},
+		{"it does so briefly, and sleeps", func(r *run) { r.show(0, 0); r.Reports[0][4].PausedNs = 100 * ms },
+			"server stopped: asleep, while the bench ran on time"},
 		{"more CPU time", func(r *run) { r.Reports[0][4].ServerCPUNs += 350 * ms }, "server busy: it reports 350.0 ms more of CPU time than usual"},
 		{"as much at other times", func(r *run) {
 			for i := range r.Reports[0] {

@@ -103,6 +103,7 @@ var table = []cause{
 	{stall, othersWork, rr.BottleneckOtherClients, rr.EpisodeServerBusy, rr.SignOtherClient, reportPending},
 	{stall, when(forked), rr.BottleneckServerCPU, rr.EpisodeServerBusy, rr.SignFork, reportPending},
 	{stall, collecting, rr.BottleneckCollector, rr.EpisodeServerBusy, rr.SignCollector, reportPending},
+	{stall, expiring, rr.BottleneckServerCPU, rr.EpisodeServerBusy, rr.SignExpiry, expiryPending},
 	{stall, when(reportedBurn), rr.BottleneckServerCPU, rr.EpisodeServerBusy, rr.SignReportedCPU, reportPending},
 	{stall, when(othersTookOver), rr.BottleneckOthers, rr.EpisodeMachine, rr.SignOthers, nil},
 	{stall, when(sharedProcessLate), rr.BottleneckUnknown, rr.EpisodeUnknown, rr.SignShared, nil},
@@ -117,6 +118,7 @@ var table = []cause{
 	{loaded, bandwidth, rr.BottleneckBandwidth, "", "", nil},
 	{loaded, loss, rr.BottleneckLoss, "", "", nil},
 	{loaded, transportWindow, rr.BottleneckNetworkWindow, "", "", nil},
+	{loaded, receiveQueue, rr.BottleneckReceiveQueue, "", "", nil},
 	{loaded, congestionWindow, rr.BottleneckNetworkWindow, "", "", nil},
 	{loaded, smallPackets, rr.BottleneckPackets, "", "", nil},
 
@@ -126,6 +128,8 @@ var table = []cause{
 	{stall | steady | besides, reportedDisk, rr.BottleneckServerDisk, rr.EpisodeServerStopped, rr.SignReportedDisk, reportPending},
 	{steady | besides, othersWork, rr.BottleneckOtherClients, "", "", nil},
 	{steady | besides, collecting, rr.BottleneckCollector, "", "", nil},
+	{steady | besides, expiring, rr.BottleneckServerCPU, "", "", nil},
+	{messages | besides, pausedForReader, rr.BottleneckOtherClients, "", "", nil},
 	{steady | besides, sampledWait, rr.BottleneckServerWait, "", "", nil},
 	{loaded, serverWindow, rr.BottleneckServerWindow, "", "", nil},
 	{loaded | unsteady, clientWindow, rr.BottleneckClientWindow, "", "", nil},
@@ -133,6 +137,7 @@ var table = []cause{
 
 	{loaded, monitored, rr.BottleneckOtherClients, "", "", nil},
 	{stall, when(burnedCPU), rr.BottleneckServerCPU, rr.EpisodeServerBusy, rr.SignCPU, nil},
+	{stall, pausedForReader, rr.BottleneckOtherClients, rr.EpisodeServerStopped, rr.SignSlowReader, pausesOfPublishersPending},
 	{stall, when(starvedByCrowd), rr.BottleneckOthers, rr.EpisodeMachine, rr.SignOthers, nil},
 	{stall, when(benchStarvedItself), rr.BottleneckClients, rr.EpisodeBench, rr.SignOwnDelay, waitsPending},
 	{loaded | connecting | besides, otherPrograms, rr.BottleneckOthers, "", "", nil},

@@ -34,7 +34,7 @@ type Sample struct {
 	ServerRSSRangeBytes int64 // how far below that the lowest of them was
 
 	// Only the server itself tells these. runrecord.ReportedNode describes them.
-	MainThreadNs, CollectorNs, DiskNs int64
+	MainThreadNs, CollectorNs, DiskNs, ExpiryNs, PausedNs int64
 	// These two bound what is alive in its heap, and are known only if it has collected garbage. Of joined samples, they are the lowest.
 	SurvivedBytes, RetainedBytes int64
 }
@@ -43,7 +43,8 @@ type Sample struct {
 func Gap(start, end int64) Sample {
 	return Sample{
 		End: end, Ns: end - start, ServerCPUNs: Unknown, ServerRSSBytes: Unknown,
-		MainThreadNs: Unknown, CollectorNs: Unknown, DiskNs: Unknown, SurvivedBytes: Unknown, RetainedBytes: Unknown,
+		MainThreadNs: Unknown, CollectorNs: Unknown, DiskNs: Unknown, ExpiryNs: Unknown, PausedNs: Unknown,
+		SurvivedBytes: Unknown, RetainedBytes: Unknown,
 	}
 }
 
@@ -60,6 +61,7 @@ func (s Sample) Join(next Sample) Sample {
 		End: next.End, Ns: s.Ns + next.Ns, Thinned: true, ServerRSSBytes: max(s.ServerRSSBytes, next.ServerRSSBytes),
 		ServerCPUNs: Sum(s.ServerCPUNs, next.ServerCPUNs), MainThreadNs: Sum(s.MainThreadNs, next.MainThreadNs),
 		CollectorNs: Sum(s.CollectorNs, next.CollectorNs), DiskNs: Sum(s.DiskNs, next.DiskNs),
+		ExpiryNs: Sum(s.ExpiryNs, next.ExpiryNs), PausedNs: Sum(s.PausedNs, next.PausedNs),
 		SurvivedBytes: lowest(s.SurvivedBytes, next.SurvivedBytes), RetainedBytes: lowest(s.RetainedBytes, next.RetainedBytes),
 	}
 	joined.ServerRSSRangeBytes = joined.ServerRSSBytes - lowest(s.ServerRSSBytes-s.ServerRSSRangeBytes, next.ServerRSSBytes-next.ServerRSSRangeBytes)

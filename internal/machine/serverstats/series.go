@@ -21,6 +21,8 @@ var thinning = thin.Rules[Sample]{
 		func(s *Sample) float64 { return s.weigh(s.MainThreadNs) },
 		func(s *Sample) float64 { return s.weigh(s.CollectorNs) },
 		func(s *Sample) float64 { return s.weigh(s.DiskNs) },
+		func(s *Sample) float64 { return s.weigh(s.ExpiryNs) },
+		func(s *Sample) float64 { return s.weigh(s.PausedNs) },
 	},
 }
 

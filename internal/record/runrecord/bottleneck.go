@@ -13,7 +13,7 @@ import (
 type Bottleneck struct {
 	// Code is server-cpu | server-disk | server-wait | server-stopped | server-warmup | quota | server-window | client-window |
 	// lead | network-loss | network-window | network-packets | network-bandwidth | network-delay | nagle | clients | link-emulator |
-	// server-collector | other-clients | proxy | middle | machine | other-programs | unknown.
+	// server-collector | other-clients | receive-queue | proxy | middle | machine | other-programs | unknown.
 	Code     BottleneckCode `json:"code"`
 	Evidence string         `json:"evidence,omitempty"`  // the figures that show it
 	Try      string         `json:"try,omitempty"`       // what should improve the result
@@ -50,6 +50,7 @@ const (
 	BottleneckLead          BottleneckCode = "lead"
 	BottleneckLoss          BottleneckCode = "network-loss"
 	BottleneckNetworkWindow BottleneckCode = "network-window"
+	BottleneckReceiveQueue  BottleneckCode = "receive-queue"
 	BottleneckPackets       BottleneckCode = "network-packets"
 	BottleneckBandwidth     BottleneckCode = "network-bandwidth"
 	BottleneckDelay         BottleneckCode = "network-delay"
@@ -77,6 +78,7 @@ var bottleneckNames = map[BottleneckCode]string{
 	BottleneckLead:          "our publishers' lead",
 	BottleneckLoss:          "packet loss",
 	BottleneckNetworkWindow: "the connection's window",
+	BottleneckReceiveQueue:  "the receiver's packet queue",
 	BottleneckPackets:       "the packet size",
 	BottleneckBandwidth:     "the network's bandwidth",
 	BottleneckDelay:         "the network's round trip",

@@ -29,6 +29,10 @@ type Conn struct {
 	BytesSent       int64   `json:"bytes_sent"`       // bytes of the sent packets
 	BytesReceived   int64   `json:"bytes_received"`   // bytes of the received packets
 
+	// WarmupLosses have set the congestion window with which the measurement begins. They are missing if there were none, or if the
+	// other end is unknown.
+	WarmupLosses *WarmupLosses `json:"warmup_losses,omitempty"`
+
 	// The UDP socket, and the time spent sending.
 	DatagramsSent  *int64            `json:"datagrams_sent"`   // datagrams that the kernel accepted
 	SendCalls      *int64            `json:"send_calls"`       // successful system calls; each can carry many datagrams
@@ -121,6 +125,12 @@ type LostBy struct {
 	Kernel   *int64 `json:"kernel"`    // in the receiver's kernel
 	OwnQueue *int64 `json:"own_queue"` // in the receiver's quic-go queue, which holds 256 packets per connection
 	Path     *int64 `json:"path"`      // on the network path
+}
+
+// WarmupLosses counts the packets that a sender has lost before the measurement.
+type WarmupLosses struct {
+	Packets  int64 `json:"packets"`   // all of them
+	OwnQueue int64 `json:"own_queue"` // those in the receiver's quic-go queue, less two that the handshake hides by joining packets in a datagram
 }
 
 // Nodes holds the addresses, as HOST:PORT, over which the connections of the clients were spread.

@@ -102,6 +102,8 @@ const (
 	// These rest on what the server has said about itself.
 	SignOtherClient  EpisodeSign = "other client"
 	SignFork         EpisodeSign = "fork"
+	SignExpiry       EpisodeSign = "expiry"
+	SignSlowReader   EpisodeSign = "slow reader" // of another program
 	SignCollector    EpisodeSign = "collector"
 	SignReportedCPU  EpisodeSign = "reported cpu"
 	SignReportedDisk EpisodeSign = "reported disk"

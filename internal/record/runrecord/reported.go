@@ -18,6 +18,12 @@ type ReportedNode struct {
 	MainThreadNs *int64 `json:"main_thread_ns,omitempty"` // that of the thread through which every message must pass, if it has one
 	CollectorNs  *int64 `json:"collector_ns,omitempty"`   // for how long its garbage collector has stopped it
 	DiskNs       *int64 `json:"disk_ns,omitempty"`        // for how long the handling of messages has waited for its disk
+	ExpiryNs     int64  `json:"expiry_ns,omitempty"`      // for how long it has removed expired keys in place of handling messages
+
+	// PausedNs is about how long it has made publishers wait for other programs' subscribers of the load, summed over the publishers'
+	// connections.
+	PausedNs   int64  `json:"paused_ns,omitempty"`
+	SlowReader string `json:"slow_reader,omitempty"` // the subscriber with most of those waits
 
 	// Others has the work that it did for other clients, the longest first.
 	Others []OthersWork `json:"others,omitempty"`

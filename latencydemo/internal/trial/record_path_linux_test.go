@@ -48,6 +48,9 @@ func (w *witness) conns(c *claims) {
 			DatagramsSent: sincePtr(now.DatagramsSent, was.DatagramsSent), SendCalls: sincePtr(now.SendCalls, was.SendCalls), SendErrors: map[string]uint64{},
 			SharedSocket: l.Socket.Shared, WriteBlockedNs: x.WriteBlockedNs, Busiest: x.BytesSent == most, Samples: len(l.Samples), CloseReason: now.CloseReason,
 		}
+		if was.PacketsLost > 0 && x.WarmupLosses != nil {
+			want.WarmupLosses = &runrecord.WarmupLosses{Packets: since(was.PacketsLost, 0), OwnQueue: x.WarmupLosses.OwnQueue}
+		}
 		if x.WorstOf > 0 { // TestTrimmingKeepsTheWorstConnections checks which end that is
 			want.WorstOf = sendersLike(r, &x)
 			worst++

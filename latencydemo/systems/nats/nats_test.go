@@ -243,25 +243,19 @@ func TestNATSSlowsPublishersAndThenCutsOff(t *testing.T) {
 	}
 	defer pubs.Close(ctx)
 
-	var page struct {
-		Stalls int `json:"stalled_clients"`
-		CutOff int `json:"slow_consumers"`
-	}
+	var pauses, cuts int
 	oneMiB := slices.Repeat([]int{64 << 10}, 16)
-	for sent := 0; page.CutOff == 0 && sent < 128; sent++ {
+	for sent := 0; cuts == 0 && sent < 128; sent++ {
 		if _, err := pubs.Publisher(0).PublishFunc(ctx, 0, oneMiB, func([][]byte) {}, workload.AcksNone); err != nil {
 			t.Fatal(err)
 		}
-		resp, err := http.Get(s.admin.JoinPath("varz").String())
-		if err == nil {
-			err = errors.Join(json.NewDecoder(resp.Body).Decode(&page), resp.Body.Close(), pubs.Flush(ctx))
-		}
-		if err != nil {
+		pauses, cuts = s.slowCounts()
+		if err := pubs.Flush(ctx); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if page.Stalls == 0 || page.CutOff != 1 {
-		t.Fatalf("the server has slowed a publisher %d times and cut off %d subscribers, want both", page.Stalls, page.CutOff)
+	if pauses == 0 || cuts != 1 {
+		t.Fatalf("the server has slowed a publisher %d times and cut off %d subscribers, want both", pauses, cuts)
 	}
 	if err := sub.Run(ctx, func([][]byte) {}); !strings.Contains(err.Error(), "the server cut the subscriber off") {
 		t.Errorf("the subscription ended with %q", err)
@@ -292,4 +286,20 @@ func TestCheckTriesWhatTheRunNeeds(t *testing.T) {
 		}
 		systemtest.WantUsageError(t, systemtest.Check(t, s.addr, "narrow:p", c), "Permissions Violation", "")
 	}
+}
+
+// slowCounts returns how often the server has paused a publisher, and how many subscribers it has cut off.
+func (s *usersNATS) slowCounts() (pauses, cuts int) {
+	var page struct {
+		Stalls int `json:"stalled_clients"`
+		CutOff int `json:"slow_consumers"`
+	}
+	resp, err := http.Get(s.admin.JoinPath("varz").String())
+	if err == nil {
+		err = errors.Join(json.NewDecoder(resp.Body).Decode(&page), resp.Body.Close())
+	}
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return page.Stalls, page.CutOff
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -25,6 +26,7 @@ func (pubSub) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	}
 	defer func() { _ = c.Close() }() // every reply has been read
 	facts.Server, facts.Clustered = serverVersion(ctx, c)
+	facts.CutsOff = tlsDefect(facts.Server, s.TLS != nil)
 	if !t.UsersServer {
 		return facts, nil
 	}
@@ -80,6 +82,20 @@ func serverVersion(ctx context.Context, c *redis.Client) (version string, cluste
 		version = "redis " + version
 	}
 	return version, info.Item("Server", "redis_mode") == "cluster"
+}
+
+var haveTLSDefect = regexp.MustCompile(`^(redis (7\.\d+|8\.[0-8])\.\d+|valkey 8\.0\.[0-2])$`)
+
+// tlsDefect returns the defect of a server that repeats a write to a full socket with fewer bytes than before, which OpenSSL refuses.
+// Redis 7.0.15 and 8.8.0 have it, and 6.2.6 does not. Valkey 8.0.3 mends it: https://github.com/valkey-io/valkey/pull/1737.
+func tlsDefect(server string, encrypted bool) driver.Defect {
+	if !encrypted || !haveTLSDefect.MatchString(server) {
+		return driver.Defect{}
+	}
+	return driver.Defect{
+		Text: server + " has a defect that does this with TLS when a socket is full",
+		Hint: `measure without TLS, or Valkey 8.0.3 or later; with loglevel verbose, the server logs the defect as "bad length"`,
+	}
 }
 
 // pubSubLimit asks for the output buffer limit of subscribers. Hosted servers often refuse CONFIG.

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -58,6 +59,9 @@ func (in info) usage() driver.SelfReport {
 	}
 	if flushing, told := in.count("eventloop_duration_aof_sum"); told && in["aof_enabled"] == "1" { // since Redis 7.2
 		report.Disk = new(microseconds(flushing))
+	}
+	if ms, told := in.count("expire_cycle_cpu_milliseconds"); told && ms < math.MaxInt64/int64(time.Millisecond) {
+		report.Expiry = new(time.Duration(ms) * time.Millisecond)
 	}
 	return report
 }

@@ -27,7 +27,7 @@ func recorded(t testing.TB, server string) string {
 func TestUsageInINFO(t *testing.T) {
 	valkey := driver.SelfReport{
 		Process: "47cab484fc9675bf2fd6cd157b1a6b232ee6b7ef", At: time.UnixMicro(1798863766772886),
-		CPU: new(297201 * us), MainThread: new(297008 * us), Resident: 29831168, Disk: new(1173 * us),
+		CPU: new(297201 * us), MainThread: new(297008 * us), Resident: 29831168, Disk: new(1173 * us), Expiry: new(0 * us),
 	}
 	spinning, fileless := valkey, valkey
 	spinning.MainThread, fileless.Disk = nil, nil
@@ -37,17 +37,30 @@ func TestUsageInINFO(t *testing.T) {
 	}{
 		"Redis": {recorded(t, "redis"), driver.SelfReport{
 			Process: "ccac8eff1aeb48f5447e71e9ccdbcf3f7ccd89fc", At: time.UnixMicro(1798863765109171),
-			CPU: new(392522 * us), MainThread: new(392389 * us), Resident: 41611264,
+			CPU: new(392522 * us), MainThread: new(392389 * us), Resident: 41611264, Expiry: new(0 * us),
 		}},
 		"Valkey":                  {recorded(t, "valkey"), valkey},
 		"Valkey with I/O threads": {recorded(t, "valkey") + "io_threads_active:1\r\n", spinning},
 		"Valkey without a file":   {recorded(t, "valkey") + "aof_enabled:0\r\n", fileless},
+		"expired keys":            {"expire_cycle_cpu_milliseconds:266\r\n", driver.SelfReport{Expiry: new(266 * time.Millisecond)}},
 		"half of the CPU time":    {text: "used_cpu_user:1.5\r\n"},
 		"placeholders":            {text: "used_cpu_user:0.00\r\nused_cpu_sys:0.00\r\nused_memory_rss:-\r\n"},
 		"negative":                {text: "used_cpu_user:5\r\nused_cpu_sys:-1\r\nused_memory_rss:-4\r\n"},
 	} {
 		if diff := cmp.Diff(tt.want, parseInfo(tt.text).usage()); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
+func TestServersWithTheDefectOfTLS(t *testing.T) {
+	for server, want := range map[string]bool{
+		"redis 6.2.6": false, "redis 7.0.15": true, "redis 8.8.0": true, "redis 8.10.0": false,
+		"valkey 8.0.2": true, "valkey 8.0.3": false, "valkey 9.1.0": false, "": false,
+	} {
+		got := []bool{tlsDefect(server, true).Text != "", tlsDefect(server, false).Text != ""}
+		if diff := cmp.Diff([]bool{want, false}, got); diff != "" {
+			t.Errorf("%s, with and without TLS (-want +got):\n%s", server, diff)
 		}
 	}
 }

@@ -18,6 +18,7 @@ func (streams) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (
 	facts := driver.Facts{Client: socket.ClientName("github.com/redis/go-redis/v9", "subscribers")}
 	err := inDatabase(ctx, s, func(c *redis.Client) error {
 		facts.Server, _ = serverVersion(ctx, c)
+		facts.CutsOff = tlsDefect(facts.Server, s.TLS != nil)
 		facts.Set, facts.FreeBytes = storageFacts(ctx, c, t), askFreeBytes(ctx, c, t, s)
 		facts.IdleLimit = askIdleLimit(ctx, c, t)
 		addFileFacts(&facts, s)

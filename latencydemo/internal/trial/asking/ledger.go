@@ -22,15 +22,16 @@ type Account struct {
 	Unverified bool   // see Node
 	Process    string // see driver.SelfReport
 
-	Steps     serverstats.Series // each from one answer to the next
-	Events    []causes.Event
-	Others    map[string]driver.CommandTotal // in all Steps
-	CPUs      int
-	Monitors  int          // the most at a time
-	HeapOnly  bool         // see driver.SelfReport
-	TellsCPU  bool         // an answer has had a CPU time or a load
-	FromGauge bool         // the CPU time of each step rests on one reading of the load
-	Heap      *driver.Heap // of the latest step
+	Steps      serverstats.Series // each from one answer to the next
+	Events     []causes.Event
+	Others     map[string]driver.CommandTotal // in all Steps
+	CPUs       int
+	Monitors   int          // the most at a time
+	SlowReader string       // the latest; see driver.SelfReport
+	HeapOnly   bool         // see driver.SelfReport
+	TellsCPU   bool         // an answer has had a CPU time or a load
+	FromGauge  bool         // the CPU time of each step rests on one reading of the load
+	Heap       *driver.Heap // of the latest step
 	// These count all steps, also those that were joined or forgotten.
 	Answers, AnsweredNs, UsedNs int64
 
@@ -147,6 +148,7 @@ func (l *ledger) addStep(base, now *answer, doubt time.Duration) {
 		clockTolerance = 0.1
 		tick           = 20 * time.Millisecond // of a coarse clock or counter, at both ends
 		mostCPUs       = 1024
+		mostConns      = 1 << 16
 		// A gauge tells of the second or so before it was last updated.
 		gaugeLag, longestForGauge = int64(1900 * time.Millisecond), 10 * time.Second
 	)
@@ -165,15 +167,19 @@ func (l *ledger) addStep(base, now *answer, doubt time.Duration) {
 			scale = float64(length) / float64(theirs)
 		}
 	}
-	// spent returns Unknown for more time than so many threads have had.
+	// spent returns Unknown for a counter that somebody has reset, and for more time than so many threads have had.
 	spent := func(before, after *time.Duration, threads int) int64 {
-		if before == nil || after == nil || *after-*before > time.Duration(threads)*(length+doubt+length/10+tick) {
+		if before == nil || after == nil || *after < *before || *after-*before > time.Duration(threads)*(length+doubt+length/10+tick) {
 			return serverstats.Unknown
 		}
 		return int64(scale * float64(*after-*before))
 	}
 	step.ServerCPUNs, step.MainThreadNs = spent(base.CPU, now.CPU, mostCPUs), spent(base.MainThread, now.MainThread, 1)
 	step.CollectorNs, step.DiskNs = spent(base.Collector, now.Collector, 1), spent(base.Disk, now.Disk, mostCPUs)
+	step.ExpiryNs, step.PausedNs = spent(base.Expiry, now.Expiry, 1), spent(base.Paused, now.Paused, mostConns)
+	if step.PausedNs > 0 {
+		l.SlowReader = now.SlowReader
+	}
 	if load := optional.OrNaN(now.Load); now.CPU == nil && 0 <= load && load <= mostCPUs && now.at-l.Answered.From >= gaugeLag && length <= longestForGauge {
 		step.ServerCPUNs, l.FromGauge = int64(load*float64(length)), true
 	}

@@ -206,6 +206,9 @@ func (a *Account) record(measured Span) runrecord.ReportedNode {
 		MainThreadNs: a.total(measured, func(s *serverstats.Sample) int64 { return s.MainThreadNs }),
 		CollectorNs:  a.total(measured, func(s *serverstats.Sample) int64 { return s.CollectorNs }),
 		DiskNs:       a.total(measured, func(s *serverstats.Sample) int64 { return s.DiskNs }),
+		ExpiryNs:     optional.OrZero(a.total(measured, func(s *serverstats.Sample) int64 { return s.ExpiryNs })),
+		PausedNs:     optional.OrZero(a.total(measured, func(s *serverstats.Sample) int64 { return s.PausedNs })),
+		SlowReader:   a.SlowReader,
 	}
 	if !a.HeapOnly && a.mostlySeen(measured) {
 		r.MaxRSSBytes = a.Steps.PeakBytes()

@@ -129,7 +129,7 @@ func (j *job) explainLosses(ends []*ConnEnd) {
 		if e.peer == nil {
 			continue
 		}
-		e.peerDropped = droppedByPeer(e)
+		e.peerDropped, e.Record.WarmupLosses = droppedByPeer(e), warmupLosses(e)
 		if e.lostBeforePeer() > 0 {
 			lossyConns[e.peer.Final.Local]++
 		}
@@ -158,6 +158,16 @@ func droppedByPeer(e *ConnEnd) *int64 {
 	unhandled := max(0, readFromSocket-handled)
 	lost := max(0, e.Record.PacketsLost)
 	return new(min(unhandled, lost))
+}
+
+// warmupLosses counts as droppedByPeer does, up to the mark.
+func warmupLosses(e *ConnEnd) *runrecord.WarmupLosses {
+	lost, peer := int64(e.atMark().PacketsLost), e.peer.atMark()
+	if lost <= 0 || peer.DatagramsReceived == nil {
+		return nil
+	}
+	unhandled := max(0, int64(*peer.DatagramsReceived)-int64(peer.PacketsReceived))
+	return &runrecord.WarmupLosses{Packets: lost, OwnQueue: min(unhandled, lost)}
 }
 
 // lostBeforePeer returns how many of e's packets were lost before they reached the peer's QUIC connection.

@@ -124,6 +124,9 @@ type Description struct {
 	StatisticsTime   time.Duration
 	// ReaderLimits has the server's limits for slow subscribers with their values, by what happens there, as runrecord.SlowCutOff.
 	ReaderLimits map[string][]string
+	// AnyBacklogLimits has those of them that a small backlog does not rule out: deadlines, and sizes that are only assumed.
+	AnyBacklogLimits map[string][]string
+	CutsOff          driver.Defect // see driver.Facts
 }
 
 // New validates s as far as that is possible without its system under test. The plan needs its Traits and a call of

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/felix/transport"
 	"felix/internal/machine/netstat"
 	"felix/internal/plan/workload"
@@ -119,6 +121,22 @@ func TestLossInTheReceiversQueue(t *testing.T) {
 	r := x.apply(t, x.judgeNetwork)
 	if got, want := lostBy(t, r, "p1"), "10 20 0"; got != want {
 		t.Errorf("lost by kernel, own queue, path: %s, want %s", got, want)
+	}
+}
+
+func TestLossesOfTheWarmup(t *testing.T) {
+	x := connectedTrial(t, func(name string, l *transport.Timeline) {
+		switch name {
+		case "p1":
+			l.Marked.PacketsLost, l.Final.PacketsLost = 30, 30
+		case "b1":
+			l.Marked.DatagramsReceived, l.Marked.PacketsReceived = new(uint64(120)), 100
+		}
+	})
+	r := x.apply(t, x.judgeNetwork)
+	got := []*runrecord.WarmupLosses{connOf(t, r, "p1").WarmupLosses, connOf(t, r, "p2").WarmupLosses}
+	if diff := cmp.Diff([]*runrecord.WarmupLosses{{Packets: 30, OwnQueue: 20}, nil}, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
 

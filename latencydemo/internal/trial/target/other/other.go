@@ -77,7 +77,8 @@ func (o *otherSystem) Describe() {
 		Promise:  new(o.promise),
 		Versions: o.versions(),
 	}
-	o.plan.Description.ReaderLimits = o.readerLimits()
+	o.plan.Description.ReaderLimits, o.plan.Description.AnyBacklogLimits = o.readerLimits()
+	o.plan.Description.CutsOff = optional.OrZero(o.facts).CutsOff
 	if windowed, ok := o.system.(driver.Windowed); ok {
 		o.plan.Description.Windows = runplan.WindowsUnder("--system-set", windowed.Windows(&o.trial)...)
 	}
@@ -96,9 +97,9 @@ func (o *otherSystem) Describe() {
 	}
 }
 
-// readerLimits returns Description.ReaderLimits, in the words of the server's configuration.
-func (o *otherSystem) readerLimits() map[string][]string {
-	limits := map[string][]string{}
+// readerLimits returns Description.ReaderLimits and AnyBacklogLimits, in the words of the server's configuration.
+func (o *otherSystem) readerLimits() (limits, withAnyBacklog map[string][]string) {
+	limits, withAnyBacklog = map[string][]string{}, map[string][]string{}
 	for _, s := range o.system.Settings() {
 		if _, serverHasIt := o.plan.Description.Config.System[s.Name]; s.SlowReader == "" || !serverHasIt {
 			continue
@@ -108,8 +109,11 @@ func (o *otherSystem) readerLimits() map[string][]string {
 			limit += " (assumed)"
 		}
 		limits[s.SlowReader] = append(limits[s.SlowReader], limit)
+		if s.Deadline || o.trial.Assumed(s.Name) {
+			withAnyBacklog[s.SlowReader] = append(withAnyBacklog[s.SlowReader], limit)
+		}
 	}
-	return limits
+	return limits, withAnyBacklog
 }
 
 // learn replaces the assumptions with what the server has told. It does nothing if p is nil.

@@ -212,6 +212,6 @@ func (p *publisher) PublishFunc(
 }
 
 // Sources implements driver.SelfReporter.
-func (Driver) Sources(_ *driver.Trial, nodes []*driver.Server, admins []*url.URL) []driver.Source {
-	return natsserver.Sources(nodes[0], admins)
+func (Driver) Sources(t *driver.Trial, nodes []*driver.Server, admins []*url.URL) []driver.Source {
+	return natsserver.Sources(t, nodes[0], admins)
 }

@@ -51,6 +51,7 @@ func Settings() []driver.Setting {
 			Lossless: "60s",
 
 			SlowReader: driver.SlowCutOff,
+			Deadline:   true,
 		},
 		clients.PingTimeout,
 		tlsFirst,

@@ -93,8 +93,10 @@ func FetchVarz(ctx context.Context, s *driver.Server) (*Varz, error) {
 }
 
 // varzURL returns the address of /varz, given that of the monitoring port or of one of its usual pages.
-func varzURL(admin *url.URL) *url.URL {
-	return adminhttp.Root(admin, "varz", "jsz", "connz", "subsz", "routez", "healthz").JoinPath("varz")
+func varzURL(admin *url.URL) *url.URL { return pageURL(admin, "varz") }
+
+func pageURL(admin *url.URL, page string) *url.URL {
+	return adminhttp.Root(admin, "varz", "jsz", "connz", "subsz", "routez", "healthz").JoinPath(page)
 }
 
 // sizeFact writes a number of bytes as the server's configuration does, where 1MB is 1024KB. 0 is unknown.

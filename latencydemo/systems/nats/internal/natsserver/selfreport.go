@@ -7,22 +7,28 @@ import (
 	"net/url"
 	"time"
 
+	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
 )
 
-// Sources returns the page /varz of each monitoring port. trusting is the node whose authorities verify them.
-func Sources(trusting *driver.Server, admins []*url.URL) (all []driver.Source) {
+// Sources returns the page /varz of each monitoring port. first has the subjects of the load, and the authorities that verify the ports.
+func Sources(t *driver.Trial, first *driver.Server, admins []*url.URL) (all []driver.Source) {
+	load := phrase.Each(first.Streams, func(stream string) string { return FilterOf(t, stream) })
 	for _, admin := range admins {
-		all = append(all, &source{admin: admin, page: driver.NewAdminPage(varzURL(admin), "application/json", trusting.AdminTLS)})
+		all = append(all, &source{
+			admin: admin, page: driver.NewAdminPage(varzURL(admin), "application/json", first.AdminTLS),
+			readers: slowReaders{connz: pageURL(admin, "connz"), trust: first.AdminTLS, load: load},
+		})
 	}
 	return all
 }
 
 // source implements driver.Source for one node.
 type source struct {
-	admin *url.URL
-	page  *driver.AdminPage
-	asked int
+	admin   *url.URL
+	page    *driver.AdminPage
+	asked   int
+	readers slowReaders
 }
 
 func (*source) Name() string      { return "/varz" }
@@ -40,7 +46,11 @@ func (s *source) Ask(ctx context.Context) (driver.SelfReport, error) {
 	if err != nil {
 		return driver.SelfReport{}, err
 	}
-	return parseUsage(content)
+	report, err := parseUsage(content)
+	if err == nil {
+		s.readers.addTo(ctx, &report, content)
+	}
+	return report, err
 }
 
 // parseUsage reads /varz, which has no counter of CPU time. Its gauge is renewed once a second, and covers the second before that.

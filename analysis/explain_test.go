@@ -188,16 +188,26 @@ func TestFailureBeginsWithTheAnswer(t *testing.T) {
 		t.Fatal(err)
 	}
 	for command, want := range map[string]string{
-		"gate":                  `^FAIL.*slower: p50.*\nload .*\ncause .*\nnext .*interval.*\nwhere .*\nto accept [^\]]*\]\n$`,
+		"gate":                  `^FAIL[^\n]*\ncause +the stage broker ingress .*\nload .*\nnext .*slower: p50.*interval.*\nwhere .*\nto accept [^\]]*\]\n$`,
 		"gate --format md":      `^### FAIL.*\*cause\*.*### Why.*</details>\s*- \*\*to accept[^\n]*\n$`,
-		"gate --format comment": `^### FAIL.*\*cause\*.*to accept[^\n]*\n$`,
+		"gate --format comment": `^### FAIL[^\n]*\n\n- \*\*cause\*\* the stage broker ingress .*to accept[^\n]*\n$`,
 		"gate --format github":  `^::error [^\n]*%0Acause: `,
-		"report --out -":        `<h1 class="bad">.*<dt>cause</dt>.*<section id="parts">.*<details id="said">.*<details>.*<dt>to accept</dt>`,
+		"report --out -":        `<h1 class="bad">[^<]*</h1>\s*<dl id="answer"><dt>cause</dt>.*<section id="parts">.*<details id="said">.*<details>.*<dt>to accept</dt>`,
 	} {
 		var stdout, stderr bytes.Buffer
 		run(append(strings.Fields(command), s.Dir), &stdout, &stderr)
 		if !regexp.MustCompile("(?s)" + want).Match(stdout.Bytes()) {
 			t.Errorf("%s: want %s in:\n%.3000s%s", command, want, &stdout, &stderr)
 		}
+	}
+}
+
+func TestPageOfAGainBeginsWithTheCause(t *testing.T) {
+	t.Chdir(t.TempDir())
+	exchange := func(r *runrecord.Record) { r.Arm = new(map[string]string{"base": "head", "head": "base"}[*r.Arm]) }
+	_, page := reportOn(t, explainedSession(t, "new", 2, 60, exchange).Dir)
+	const want = `<h1 class="good">[^<]* lower</h1>\s*<dl id="answer"><dt>cause</dt><dd class="cause"><p>the stage broker ingress takes less time`
+	if _, body, _ := strings.Cut(page, "<header>"); !regexp.MustCompile(want).MatchString(body) {
+		t.Errorf("want %s in:\n%.2000s", want, body)
 	}
 }

@@ -184,7 +184,7 @@ func commands() []command {
 		{
 			name:    "cpu",
 			args:    "FILE|DIR|SESSION… [--per-gb] [--format text|md|csv|json]",
-			summary: "shows what the CPU time of a run was spent on",
+			summary: "shows what the CPU time and the memory of a run went to",
 			run:     runCPU,
 		},
 		{

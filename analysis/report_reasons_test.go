@@ -25,6 +25,7 @@ func TestReportListsTheReasons(t *testing.T) {
 		want    []string
 	}{
 		{name: "equal", want: []string{"No regression"}},
+		{name: "faster", worse: -0.5, want: []string{"No regression, and the median latency is 50.0 % lower"}},
 		{name: "slower", worse: 1, want: []string{slower}},
 		{name: "one crash", crashes: 1, want: []string{"Not decided: head had a fault", "crash", "too few to blame head, but no pass"}},
 		{name: "many crashes", crashes: 8, want: []string{"Head is worse", "crash"}},

@@ -20,13 +20,23 @@ import (
 )
 
 // fakeProfile writes a CPU profile with the given number of samples in each function.
-func fakeProfile(file string, samples map[string]int64) (err error) {
-	p := &profile.Profile{SampleType: []*profile.ValueType{{Type: "samples", Unit: "count"}, {Type: "cpu", Unit: "nanoseconds"}}}
-	for name, n := range samples {
+func fakeProfile(file string, samples map[string]int64) error {
+	return writeProfile(file, []*profile.ValueType{{Type: "samples", Unit: "count"}, {Type: "cpu", Unit: "nanoseconds"}}, 1e7, samples)
+}
+
+// fakeHeap writes a heap profile in which each function has allocated so many bytes, and none is in use.
+func fakeHeap(file string, allocated map[string]int64) error {
+	return writeProfile(file, []*profile.ValueType{{Type: "alloc_space", Unit: "bytes"}, {Type: "inuse_space", Unit: "bytes"}}, 0, allocated)
+}
+
+// writeProfile writes two values for each function, of which the second is a multiple of the first.
+func writeProfile(file string, types []*profile.ValueType, multiple int64, values map[string]int64) error {
+	p := &profile.Profile{SampleType: types}
+	for name, n := range values {
 		f := &profile.Function{ID: uint64(len(p.Function) + 1), Name: name, Filename: "felix/broker/stream.go"}
 		l := &profile.Location{ID: f.ID, Line: []profile.Line{{Function: f, Line: 7}}}
 		p.Function, p.Location = append(p.Function, f), append(p.Location, l)
-		p.Sample = append(p.Sample, &profile.Sample{Location: []*profile.Location{l}, Value: []int64{max(0, n), 1e7 * max(0, n)}})
+		p.Sample = append(p.Sample, &profile.Sample{Location: []*profile.Location{l}, Value: []int64{max(0, n), multiple * max(0, n)}})
 	}
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return err
@@ -97,7 +107,7 @@ func TestFailureBeginsWithItsCause(t *testing.T) {
 	_, stdout, stderr := b.ab("ab", append(twoBinaries(b), "--gate", b.gateFile(oneCell), "--session", dir)...)
 	const screenLines = 24
 	lines := strings.Split(stdout, "\n")
-	wantMatch(t, strings.Join(lines[:min(len(lines), screenLines)], "\n"), `(?s)^FAIL: .*slower: p50 .*\nload +payload=.*\ncause .*\n(next|try) `)
+	wantMatch(t, strings.Join(lines[:min(len(lines), screenLines)], "\n"), `(?s)^FAIL: [^\n]*\ncause .*\nload +payload=.*\n(next|try) .*slower: p50 `)
 	wantMatch(t, stdout, `\nto accept .*\n(  .*\n)*$`)
 	wantMatch(t, stderr, `(?s)matrix: FAIL: .*profiles of`)
 
@@ -105,6 +115,18 @@ func TestFailureBeginsWithItsCause(t *testing.T) {
 	if details := regexp.MustCompile(`\n(switches|also|same|unclear) `); details.MatchString(stdout) || !details.MatchString(verbose) {
 		t.Errorf("want %s only with -v:\n%s\n%s", details, stdout, verbose)
 	}
+}
+
+// The cause of more allocations was "the server allocates more memory", and nothing took the heap profiles that it asked for.
+func TestAllocationsGetHeapProfiles(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "FAKE_AB=all:allocate head:waste")
+	code, stdout, stderr := b.ab("ab", append(twoBinaries(b), "--gate", b.gateFile(oneCell+"memory: true\n"))...)
+	if code != 1 {
+		t.Fatalf("exit code %d:\n%s%s", code, stdout, stderr)
+	}
+	wantMatch(t, stdout, `^FAIL: .*\ncause +the server allocates more in broker\.clone \(broker/stream\.go:7\)`)
+	wantMatch(t, stdout, `\nnext +go tool pprof -alloc_space -peek .*\n.*/runs/`)
 }
 
 func TestInterruptedExplanationPrintsTheVerdict(t *testing.T) {

@@ -262,6 +262,16 @@ func fakePair(args []string) int {
 			return 1
 		}
 	}
+	if does["allocate"] {
+		allocated := map[string]int64{"felix/broker.(*stream).publish": 500 * r.Counts.Delivered}
+		if does["waste"] {
+			allocated["felix/broker.clone"] = 4000 * r.Counts.Delivered
+		}
+		r.Processes[0].AllocBytes = new(int64(worse * float64(allocated["felix/broker.(*stream).publish"]+allocated["felix/broker.clone"])))
+		if strings.Contains(*profiles, "heap") && fakeHeap(filepath.Join(*out, "broker.heap.pprof"), allocated) != nil {
+			return 1
+		}
+	}
 	line, err := r.Encode()
 	if err != nil {
 		return 1

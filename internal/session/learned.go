@@ -3,14 +3,22 @@ package session
 import (
 	"slices"
 	"time"
+
+	"felix/internal/record/store"
 )
 
 // ClimbEnv tells a trial for how long the server's rate climbs in a warm-up, if earlier trials have learned that. As a variable,
 // this lesson stays out of the record's command.
 const ClimbEnv = "LATENCYDEMO_WARMUP_CLIMB"
 
-// lessons returns that variable for t.
+// SharedProfileEnv tells a trial that its CPU profile is added to those of other trials, so it need not last longer for samples.
+const SharedProfileEnv = "LATENCYDEMO_SHARED_PROFILE"
+
+// lessons returns these variables for t.
 func (s *Session) lessons(t Trial) (env []string) {
+	if s.File == store.ProfiledFile {
+		env = append(env, SharedProfileEnv+"=1")
+	}
 	peers := []*Arm{t.Arm}
 	if t.Arm.Name != "" { // the sides of a comparison warm up alike
 		peers = s.Arms

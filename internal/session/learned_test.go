@@ -5,8 +5,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/record/store"
 )
 
 func TestClimbIsLearnedOnce(t *testing.T) {
@@ -57,5 +60,13 @@ func TestCommonRestFollowsAnUnevenPair(t *testing.T) {
 	uneven := slices.Concat(pair(0, 920e6, 1450e6), drift)
 	if rest, other := commonRest(uneven, 0), commonRest(uneven, 1); rest < 500*time.Millisecond || other != 0 {
 		t.Errorf("rests of %v, and of %v in another case; want one in which Redis trims its buffers, and none", rest, other)
+	}
+}
+
+func TestExplainingTrialsShareTheirProfile(t *testing.T) {
+	for file, want := range map[string][]string{"": nil, store.ProfiledFile: {SharedProfileEnv + "=1"}} {
+		if diff := cmp.Diff(want, (&Session{File: file}).lessons(Trial{Arm: &Arm{}})); diff != "" {
+			t.Errorf("trials in %q (-want +got):\n%s", file, diff)
+		}
 	}
 }

@@ -42,9 +42,9 @@ func (sr *Report) addChanges(p *Page) error {
 	sr.addChangedSettings(p, changes)
 	p.Explanation.Title = "What changed, and why"
 	paragraphs := explained.Paragraphs(changes)
-	if failed := p.Failure != nil; failed {
+	if failed := p.Failure != nil; failed || sr.leadsWithCause(changes) {
 		const verbose = true
-		p.Failure.addCause(changes)
+		addCause(p, changes)
 		paragraphs = explained.Evidence(changes, failed, verbose)
 	}
 	for _, paragraph := range paragraphs {
@@ -55,6 +55,19 @@ func (sr *Report) addChanges(p *Page) error {
 		p.Explanation.Parts = append(p.Explanation.Parts, part)
 	}
 	return addFlames(p, changes)
+}
+
+// leadsWithCause reports whether a page without a failure begins with the cause. That of a gate does unless it compares two
+// systems. That of two sessions, which has its stage already, does if a function is known.
+func (sr *Report) leadsWithCause(x *explain.Explanation) bool {
+	if len(x.Cases) == 0 {
+		return false
+	}
+	c := &x.Cases[0]
+	if len(sr.sessions) == 1 {
+		return !c.SystemsDiffer()
+	}
+	return sr.comparesTwoVersions() && (c.SiteIsCause() || c.Cause() != nil && c.Cause().Function != "")
 }
 
 // explainComparison analyses the two sides, which are either two sessions or the two versions that

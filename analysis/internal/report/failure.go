@@ -13,15 +13,17 @@ import (
 	"felix/internal/small/phrase"
 )
 
-// Failure begins the page of a failed gate, as its first screen does. The details of such a page are folded.
+// Failure marks the page of a failed gate, whose details are folded.
 type Failure struct {
-	Answer []explained.Paragraph
+	Waits   bool             // the cause is no CPU time, so the flame graph shows only side effects
+	Closing []display.Remark // how to repeat the failure, and how to accept it
+}
 
+// Cause stands right below the verdict, as it does in a terminal.
+type Cause struct {
+	Answer      []explained.Paragraph
 	SharesTitle string
 	Shares      []explained.Share
-	Waits       bool // the cause is no CPU time, so the flame graph shows only side effects
-
-	Closing []display.Remark // how to repeat the failure, and how to accept it
 }
 
 // addFailure sets p.Failure if head has failed. Two systems are only compared.
@@ -35,26 +37,28 @@ func addFailure(p *Page, result gate.Result) {
 	p.Figures = slices.DeleteFunc(p.Figures, func(f Figure) bool { return f.Tone == Plain })
 }
 
-// addCause adds the answer of x, and the parts of the change.
-func (f *Failure) addCause(x *explain.Explanation) {
-	if f.Answer = explained.Answer(x, true); f.Answer == nil {
+// addCause adds the answer of x, if it has one, and the parts of the change.
+func addCause(p *Page, x *explain.Explanation) {
+	answer := explained.Answer(x, p.Failure != nil)
+	if answer == nil {
 		return
 	}
-	for i, p := range f.Answer {
-		if !p.HoldsCommands() {
-			f.Answer[i].Lines = phrase.Each(p.Lines, withSymbols)
+	for i, paragraph := range answer {
+		if !paragraph.HoldsCommands() {
+			answer[i].Lines = phrase.Each(paragraph.Lines, withSymbols)
 		}
 	}
+	p.Cause = &Cause{Answer: answer}
 	c := &x.Cases[0]
-	if len(c.Parts) == 0 {
+	if p.Failure == nil || len(c.Parts) == 0 {
 		return
 	}
 	title, shares := explained.Shares(c)
 	for i := range shares {
 		shares[i].Time = withSymbols(shares[i].Time)
 	}
-	f.SharesTitle, f.Shares = strings.TrimSuffix(asSentence(withSymbols(title)), "."), shares
+	p.Cause.SharesTitle, p.Cause.Shares = strings.TrimSuffix(asSentence(withSymbols(title)), "."), shares
 	if cause := c.Cause(); cause != nil {
-		f.Waits = cause.Kind != explain.PartCPU && cause.Kind != explain.PartClients
+		p.Failure.Waits = cause.Kind != explain.PartCPU && cause.Kind != explain.PartClients
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/explain"
+	"felix/internal/machine/cputime"
 	"felix/internal/small/phrase"
 )
 
@@ -19,7 +20,7 @@ type Flames struct {
 	Head, Base FlameGraph
 }
 
-// FlameGraph is the drawing of one side. Callers are above their callees.
+// FlameGraph is the drawing of one side, or of a profile that stands alone. Callers are above their callees.
 type FlameGraph struct {
 	Side   string
 	Height int // in pixels
@@ -36,11 +37,12 @@ type FlameBox struct {
 }
 
 const (
-	flameRowHeight = 17
-	maxFlameBytes  = 100_000 // of each side
-	maxFlameName   = 200     // characters; the names of C++ templates can have thousands
-	minFlameWidth  = 0.002   // share of the graph: under two pixels
-	minLabelWidth  = 0.03
+	flameRowHeight  = 17
+	maxFlameBytes   = 100_000 // of each side
+	maxFlameName    = 200     // characters; the names of C++ templates can have thousands
+	minFlameWidth   = 0.002   // share of the graph: under two pixels
+	flameCharacters = 135     // that fit into the width of the graph on a wide screen
+	minLabel        = 3       // characters
 )
 
 // addFlames draws the profiles of the first cell that has any.
@@ -63,18 +65,81 @@ func drawFlames(f *explain.Flame, cell, base, head string) *Flames {
 	return &Flames{
 		Caption: fmt.Sprintf("%s. Width is CPU time per %s: %s µs in %s and %s µs in %s, n=%d and %d profiled trials.",
 			cell, f.Unit, phrase.Digits(f.Root.Base), base, phrase.Digits(f.Root.Head), head, f.BaseRuns, f.HeadRuns),
-		Head: drawFlame(f, head, func(frame *explain.Frame) float64 { return frame.Head }),
-		Base: drawFlame(f, base, func(frame *explain.Frame) float64 { return frame.Base }),
+		Head: drawSide(f, head, func(frame *explain.Frame) float64 { return frame.Head }),
+		Base: drawSide(f, base, func(frame *explain.Frame) float64 { return frame.Base }),
 	}
 }
 
-// drawFlame draws one side. It leaves out ever wider frames until the drawing fits in maxFlameBytes.
-func drawFlame(f *explain.Flame, side string, timeOf func(*explain.Frame) float64) FlameGraph {
+// drawSide draws one side of a difference.
+func drawSide(f *explain.Flame, side string, timeOf func(*explain.Frame) float64) FlameGraph {
 	root := f.Root
 	root.Name = fmt.Sprintf("%s: %s µs per %s", side, phrase.Digits(timeOf(&root)), f.Unit)
+	figures := func(frame *explain.Frame) string {
+		text := fmt.Sprintf("%s → %s µs per %s", phrase.Digits(frame.Base), phrase.Digits(frame.Head), f.Unit)
+		if frame.Base > 0 && frame.Head > 0 {
+			text += ", " + contrast.By(frame.Head/frame.Base).Words()
+		}
+		return text
+	}
+	style := flameStyle{timeOf: timeOf, shadeOf: shadeOf, figures: figures, fullTime: max(root.Base, root.Head), headings: 2}
+	return style.draw(&root, side)
+}
+
+// drawProfile draws the call tree of one process, whose samples are total. A function has the colour of its main purpose.
+func drawProfile(tree *explain.Frame, total cputime.Spent) FlameGraph {
+	root := *tree
+	root.Name = fmt.Sprintf("the server: %s s of CPU time", phrase.Digits(total.CPU.Seconds()))
+	style := flameStyle{timeOf: func(f *explain.Frame) float64 { return f.Head }, fullTime: root.Head, headings: 1}
+	style.figures = func(f *explain.Frame) string {
+		share := f.Head / root.Head
+		return fmt.Sprintf("%s with its callees, n=%.0f samples", cputime.Percent(share, total.Samples), share*float64(total.Samples))
+	}
+	style.shadeOf = func(f *explain.Frame) string {
+		const most = 2.0 / 3
+		byShade := map[string]float64{}
+		for group, us := range f.Purposes {
+			shade := shadeOfPurpose(group)
+			if byShade[shade] += us; byShade[shade] > most*f.Head {
+				return shade
+			}
+		}
+		return "same"
+	}
+	return style.draw(&root, "the server")
+}
+
+// shadeOfPurpose returns the class that colours a kind of work.
+func shadeOfPurpose(g cputime.Group) string {
+	switch g {
+	case cputime.Sending:
+		return "sending"
+	case cputime.Receiving:
+		return "receiving"
+	case cputime.Sockets, cputime.Files, cputime.Sleeps, cputime.OtherCalls:
+		return "kernel"
+	case cputime.QUICPacking, cputime.QUICAcks, cputime.QUICStreams, cputime.QUICCrypto, cputime.QUICOther, cputime.Crypto:
+		return "library"
+	case cputime.Broker, cputime.Client, cputime.Transport, cputime.Wire, cputime.Server:
+		return "own"
+	case cputime.Copies, cputime.Memory, cputime.Scheduling:
+		return "runtime"
+	}
+	return "same"
+}
+
+// flameStyle is what the kinds of flame graph differ in.
+type flameStyle struct {
+	timeOf           func(*explain.Frame) float64
+	shadeOf, figures func(*explain.Frame) string
+	fullTime         float64 // the time that fills the width of the graph
+	headings         int     // the rows above the functions
+}
+
+// draw leaves out ever wider frames until the drawing fits in maxFlameBytes.
+func (s flameStyle) draw(root *explain.Frame, side string) FlameGraph {
 	for minWidth := minFlameWidth; ; minWidth *= 1.5 {
-		d := flameDrawing{unit: f.Unit, timeOf: timeOf, fullTime: max(root.Base, root.Head), minWidth: minWidth}
-		d.add(&root, 0, 0)
+		d := flameDrawing{flameStyle: s, minWidth: minWidth}
+		d.add(root, 0, 0)
 		if d.bytes <= maxFlameBytes {
 			d.Side = side
 			return d.FlameGraph
@@ -85,9 +150,7 @@ func drawFlame(f *explain.Flame, side string, timeOf func(*explain.Frame) float6
 // flameDrawing is a FlameGraph in the making.
 type flameDrawing struct {
 	FlameGraph
-	unit     string
-	timeOf   func(*explain.Frame) float64
-	fullTime float64 // the time that fills the width of the graph
+	flameStyle
 	minWidth float64
 	bytes    int // estimated size of the SVG
 }
@@ -103,17 +166,13 @@ func (d *flameDrawing) add(f *explain.Frame, x float64, depth int) {
 		X:     fmt.Sprintf("%.2f%%", 100*x),
 		Width: fmt.Sprintf("%.2f%%", 100*width),
 		Y:     depth * flameRowHeight,
-		Shade: shadeOf(f),
-		Tip: fmt.Sprintf("%s\n%s → %s µs per %s", phrase.Cut(f.Name, maxFlameName),
-			phrase.Digits(f.Base), phrase.Digits(f.Head), d.unit),
+		Shade: d.shadeOf(f),
+		Tip:   phrase.Cut(f.Name, maxFlameName) + "\n" + d.figures(f),
 	}
-	if f.Base > 0 && f.Head > 0 {
-		box.Tip += ", " + contrast.By(f.Head/f.Base).Words()
-	}
-	if width >= minLabelWidth {
+	if room := int(width * flameCharacters); room >= minLabel {
 		box.Label = f.Name
-		if depth > 1 { // below the side and its processes
-			box.Label = strings.ReplaceAll(importPath.ReplaceAllString(f.Name, ""), "%2e", ".") // as in nats.go
+		if depth >= d.headings {
+			box.Label = labelOf(f.Name, room)
 		}
 		box.Label = phrase.Cut(box.Label, maxFlameName)
 	}
@@ -126,8 +185,26 @@ func (d *flameDrawing) add(f *explain.Frame, x float64, depth int) {
 	}
 }
 
-// importPath matches the folders before the package in the name of a Go function.
-var importPath = regexp.MustCompile(`^[\w./-]+/`)
+// labelOf returns the name of a function for a box with room for so many characters. The box cuts off the end, which says most. So
+// a narrow one does without the package or namespace, and then without the type.
+func labelOf(function string, room int) string {
+	label := strings.ReplaceAll(phrase.Function(function), "%2e", ".") // as in nats.go
+	for len(label) > room {
+		found := qualifier.FindStringSubmatch(label)
+		if found == nil || closure.MatchString(found[1]) {
+			break
+		}
+		label = found[1]
+	}
+	return label
+}
+
+var (
+	// qualifier matches a name that begins with a package, a namespace or a type, and captures the rest.
+	qualifier = regexp.MustCompile(`^(?:[\w-]+|\(\*?\w+(?:\[.*\])?\))(?:\.|::)(.+)`)
+	// closure matches what the compiler appends to the name of a function.
+	closure = regexp.MustCompile(`^(func|gowrap|deferwrap)?\d`)
+)
 
 // shadeOf returns the class that colours a frame. The legend in page.html has the same steps.
 func shadeOf(f *explain.Frame) string {

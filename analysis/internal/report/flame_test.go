@@ -102,3 +102,26 @@ func TestFlamesOfLargeProfiles(t *testing.T) {
 		t.Errorf("%d bytes and %d pixels: want a small graph that shows the culprit", len(page), flames.Head.Height)
 	}
 }
+
+// A box cuts off the end of its label, so a narrow one must begin with the function's own name.
+func TestLabelOf(t *testing.T) {
+	const method = "github.com/quic-go/quic-go.(*packetPacker).appendPacket"
+	for _, tt := range []struct {
+		function string
+		room     int
+		want     string
+	}{
+		{method, 40, "quic-go.(*packetPacker).appendPacket"},
+		{method, 30, "(*packetPacker).appendPacket"},
+		{method, 5, "appendPacket"},
+		{"felix/broker.(*conn).run.func2", 5, "run.func2"},
+		{"felix/fifo.(*Queue[go.shape.*felix/broker.T]).Push", 5, "Push"},
+		{"github.com/nats-io/nats%2ego.(*Conn).flush", 40, "nats.go.(*Conn).flush"},
+		{"broker::Router::route", 5, "route"},
+		{"[unknown in libc.so.6]", 5, "[unknown in libc.so.6]"},
+	} {
+		if got := labelOf(tt.function, tt.room); got != tt.want {
+			t.Errorf("labelOf(%s, %d) = %q, want %q", tt.function, tt.room, got, tt.want)
+		}
+	}
+}

@@ -18,9 +18,11 @@ type Page struct {
 	// The summary at the top of the page.
 	Verdict string   // the result in a sentence
 	Tone    Tone     // whether the verdict is good or bad news
+	Cause   *Cause   // nil unless a change has been explained
 	Trust   string   // whether the verdict can be trusted, and why
 	Reasons []string // of a gate's verdict, or the results of --limit
 	Failure *Failure // nil unless a gate has failed a change
+	Profile *Profile // nil unless the page is of profiled runs
 	Leading []Chart  // the comparison of two sides, or the results of a grid by payload or by question
 	Figures []Figure
 

@@ -161,6 +161,7 @@ func (sr *Report) Page(say load.Say) (p *Page, chartCSS string, err error) {
 	if err := sr.addSummary(p, pictures, say); err != nil {
 		return nil, "", err
 	}
+	sr.addProfile(p, say)
 	if all := sr.cells(); len(all) == 1 && len(all[0].Trials) == 1 { // the overview would be one dot
 		pictures = slices.DeleteFunc(pictures, func(p chart.Picture) bool { return p.Kind == "overview" })
 	}

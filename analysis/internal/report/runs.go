@@ -35,7 +35,7 @@ func (sr *Report) addRuns(p *Page, say load.Say) error {
 		if err != nil {
 			return err
 		}
-		p.Runs = append(p.Runs, sr.pageTimelines(s, plotted, records, say)...)
+		p.Runs = append(p.Runs, sr.pageTimelines(s, plotted, records, p.Profile, say)...)
 		p.NumRecords += len(s.Runs)
 
 		ofPlotted = append(ofPlotted, batchOfRuns{s, plotted})
@@ -85,7 +85,7 @@ func includesRun(list []view.Run, run view.Run) bool {
 
 // pageTimelines returns the timeline of each run that has something to plot. A title says why the
 // run is shown and names its case: "a slow run: payload=256".
-func (sr *Report) pageTimelines(s *view.Session, runs []view.Run, records view.RecordsByLine, say load.Say) []Run {
+func (sr *Report) pageTimelines(s *view.Session, runs []view.Run, records view.RecordsByLine, shown *Profile, say load.Say) []Run {
 	names := phrase.Each(runs, func(run view.Run) string { return run.Name })
 	if len(sr.sessions) == 1 { // otherwise the names share the label of their session, which must stay
 		names = distinctParts(s, names)
@@ -119,8 +119,8 @@ func (sr *Report) pageTimelines(s *view.Session, runs []view.Run, records view.R
 				timeline.Recovery = asSentence(note) + " " + timeline.Recovery
 			}
 		}
-		timeline.addTopFunctions(record.TopFunctions)
-		if len(timeline.Panels) > 0 || record.TopFunctions != nil || len(timeline.Worst) > 0 {
+		timeline.addTopFunctions(record, shown)
+		if len(timeline.Panels) > 0 || record.TopFunctions != nil && len(timeline.Summary) > 0 || len(timeline.Worst) > 0 {
 			timelines = append(timelines, timeline)
 		}
 	}

@@ -54,7 +54,7 @@ func (sr *Report) unfinishedRun(s *view.Session, say load.Say) (*runrecord.Recor
 		return nil, nil, err
 	}
 	r := records[s.Runs[0].Line]
-	timelines := sr.pageTimelines(s, s.Runs, records, say)
+	timelines := sr.pageTimelines(s, s.Runs, records, nil, say)
 	for i := range timelines {
 		run := &timelines[i]
 		run.Title = "An unfinished run over time"

@@ -311,6 +311,10 @@ func addTwoArmDetails(p *Page, v *verdict.Verdict) {
 	anyFailed := len(metrics) > 0 && metrics[0].Outcome == verdict.Fail
 	if anyFailed {
 		p.Verdict = "Head is worse: " + metrics[0].Sentence()
+	} else if v.Outcome == verdict.Pass || v.Outcome == verdict.Inconclusive && !v.Faults.InHead() {
+		if i := slices.IndexFunc(metrics, func(m verdict.MetricResult) bool { return m.ExceedsMargin() }); i >= 0 && metrics[i].Finding() == contrast.Better {
+			p.Verdict += phrase.Either(v.Outcome == verdict.Pass, ", and ", ", but ") + metrics[i].Sentence()
+		}
 	}
 
 	notes := verdict.Wording{}.All(slices.Concat(v.BlindSpot(), v.Seen, v.Notes))

@@ -105,9 +105,10 @@ func OfSides(resultsDir string, base, head compare.Side, say load.Say) (*explain
 		trials.Sessions = compared.Findings(match.Base)
 		if canProfile(match.Base) && canProfile(match.Head) {
 			const profiledTrials = "5"
+			kinds := explain.ProfileKinds(trials.Sessions.MemoryChanged())
 			trials.TakeProfiles = []string{
-				profileCommand(match.Base, profiledTrials, "results/before") + " # with the build of " + baseName,
-				profileCommand(match.Head, profiledTrials, "results/after") + " # with the build of " + headName,
+				profileCommand(match.Base, kinds, profiledTrials, "results/before") + " # with the build of " + baseName,
+				profileCommand(match.Head, kinds, profiledTrials, "results/after") + " # with the build of " + headName,
 				"analysis explain results/before results/after",
 			}
 		}

@@ -82,14 +82,14 @@ func slowTrialProfileCommands(c *bycase.MeasuredCase) []string {
 	}
 	const profiledTrials = "30"
 	return []string{
-		profileCommand(c, profiledTrials, "results/profiled"),
+		profileCommand(c, explain.ProfileKinds(false), profiledTrials, "results/profiled"),
 		"analysis explain --slow results/profiled",
 	}
 }
 
 // profileCommand returns a shell command that reruns a benchmark case with CPU profiling, for
 // "analysis explain" to suggest. The cell c holds the case and the environment that it was measured in.
-func profileCommand(c *bycase.MeasuredCase, numTrials, sessionDir string) string {
+func profileCommand(c *bycase.MeasuredCase, kinds, numTrials, sessionDir string) string {
 	var argv []string
 	if len(c.Env) > 0 {
 		argv = append(argv, "env")
@@ -106,7 +106,7 @@ func profileCommand(c *bycase.MeasuredCase, numTrials, sessionDir string) string
 	if warmup := c.Case.WarmupText(); warmup != "" {
 		argv = append(argv, "--warmup", warmup)
 	}
-	argv = append(argv, "--pprof", "cpu,block", "--trials", numTrials, "--session", sessionDir)
+	argv = append(argv, "--pprof", kinds, "--trials", numTrials, "--session", sessionDir)
 	return phrase.Shell(argv...)
 }
 

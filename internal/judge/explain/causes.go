@@ -115,8 +115,19 @@ func (c *Case) likelyPlaces(effect *Effect, candidates []Change) []Change {
 	} else {
 		slices.SortStableFunc(changed, bySignalToNoise)
 	}
+	if i := slices.IndexFunc(changed, func(x Change) bool { return x.canFillQueue() }); i > 0 && changed[0].Queues() {
+		slower := changed[i]
+		return slices.Insert(slices.Delete(changed, i, i+1), 0, slower)
+	}
 	return changed
 }
+
+// Queues reports whether messages queue in the stage. Work on one batch after the other cannot add more than one to those that
+// are in a stage at once.
+func (c *Change) Queues() bool { return c.addedBatches > 1 }
+
+// canFillQueue reports whether the new work of a stage takes so much of the time that messages can queue for it.
+func (c *Change) canFillQueue() bool { return c.addedBatches >= 0.25 && !c.Queues() }
 
 // listRest files each change that is not in c.Where under its Finding.
 func (c *Case) listRest(all []Change) {
@@ -178,7 +189,7 @@ func comesFromIdling(effect *Effect, significant []Change) bool {
 
 // explains reports whether the change can be a cause of the effect.
 func (c *Change) explains(effect *Effect) bool {
-	if c.quantity.slower == onlySymptom {
+	if c.quantity.slower == onlySymptom || c.Queues() {
 		return false
 	}
 	if !effect.Established {
@@ -239,6 +250,7 @@ const stageTime = "time"
 // queue". percentile is P50 or P99, and minDelta is in microseconds.
 func (t *Trials) compareStages(percentile runrecord.Metric, minDelta float64) []Change {
 	useP99 := percentile == runrecord.P99
+	batchesPerSec := min(medianOf(t.Base, messageRate), medianOf(t.Head, messageRate)) / float64(max(1, t.Case.Batch))
 	var changes []Change
 	for _, name := range t.stageNames() {
 		s := t.values(func(r *runrecord.Record) float64 { return stageMicros(r, name, useP99) })
@@ -255,6 +267,9 @@ func (t *Trials) compareStages(percentile runrecord.Metric, minDelta float64) []
 		}
 		change := compare(q, s)
 		change.Percentile = percentile
+		if !useP99 { // Little's law
+			change.addedBatches = math.Abs(float64(change.Delta)) / 1e6 * batchesPerSec
+		}
 		changes = append(changes, change)
 	}
 	allowForMachine(changes)

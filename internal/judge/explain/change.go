@@ -35,6 +35,8 @@ type Change struct {
 	DeltaHigh Number `json:"delta_high"`
 
 	Percentile runrecord.Metric `json:"-"` // of a stage
+	// addedBatches is how many more batches a stage holds on one side, on average.
+	addedBatches float64
 
 	Apart  bool `json:"-"` // the sides are sessions
 	Needed int  `json:"-"` // the N that an interval needs, if there is none; 0 if that is unknown

@@ -124,11 +124,11 @@ func (e *Effect) adopt(c estimate.Comparison) {
 // OfSoak reports whether only a soak test has the metric. It is about 0 in a sound server, and so has no ratio.
 func (e *Effect) OfSoak() bool { return pairing.SoakFloor(e.Metric) > 0 }
 
-// OfMemory reports whether the metric is an amount of memory, or its growth.
+// OfMemory reports whether the metric is an amount of memory, its growth, or a number of allocations.
 func (e *Effect) OfMemory() bool { return isOfMemory(e.Metric) }
 
 func isOfMemory(m runrecord.Metric) bool {
-	return m.Info().Kind == runrecord.MemoryMetric || m == runrecord.RSSGrowth
+	return m.Info().Kind == runrecord.MemoryMetric || m == runrecord.RSSGrowth || m == runrecord.AllocsPerDelivery
 }
 
 // IsLatency reports whether the metric is one, in nanoseconds.

@@ -80,6 +80,9 @@ type Case struct {
 	HeadBottleneck *causes.Limit `json:"head_busy"` // likewise
 	Code           *Code         `json:"code"`      // functions whose CPU time changed; nil without CPU profiles
 
+	// Site is the function that accounts for a change in memory. It is nil unless the profiles show one.
+	Site *Site `json:"site,omitempty"`
+
 	// Parts divides the change of the metric PartsOf by what the time is spent on. It is empty unless a time has changed.
 	Parts   []Part           `json:"parts,omitempty"`
 	PartsOf runrecord.Metric `json:"parts_of,omitempty"`
@@ -141,6 +144,7 @@ func Explain(base, head string, cases []Trials) *Explanation {
 		}
 		allCases[i].findCauses(&cases[i], len(cases))
 		allCases[i].divideChange()
+		allCases[i].Site = allCases[i].findSite()
 		if allCases[i].tailChanged() {
 			allCases[i].Episodes = cases[i].episodes()
 		}

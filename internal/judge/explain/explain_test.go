@@ -11,6 +11,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/judge/explain"
 	"felix/internal/machine/cputime"
 	"felix/internal/plan/workload"
@@ -115,6 +117,43 @@ func TestLongerStage(t *testing.T) {
 	}
 }
 
+// Messages queue before a stage that has become slower, and can lose far more time there.
+func TestSlowerStageComesBeforeItsQueue(t *testing.T) {
+	type us = map[string]float64
+	for _, tt := range []struct {
+		name  string
+		extra us
+		flood bool
+		want  []string
+	}{
+		{"a queue", us{"broker write": 150, "broker queue": 900}, false, []string{"broker write", "broker queue"}},
+		{"a long path, and a side effect", us{"network out": 600, "hand-over": 30}, false, []string{"network out", "hand-over"}},
+		{"a flood", us{"broker write": 150, "broker ingress": 7000}, true, []string{"broker write"}},
+		{"a flood whose slower step is no stage", us{"broker ingress": 7000}, true, nil},
+	} {
+		m := newMachine(1)
+		trial := func(extra us, msgsPerSec float64) func() *runrecord.Record {
+			return func() *runrecord.Record {
+				r := m.latency(extra)
+				r.Processes, r.Counts.Published, r.Rates.DeliveredMsgsPerSec = nil, r.Counts.Delivered, new(5000.0)
+				if tt.flood {
+					r.Case.Load, r.Rates.DeliveredMsgsPerSec = workload.LoadFlood, &msgsPerSec
+					r.Rates.DeliveredBytesPerSec = new(float64(*m.vary(256*msgsPerSec, 0.02)))
+				}
+				return r
+			}
+		}
+		c := explain.Explain("base", "head", []explain.Trials{pairs(20, trial(nil, 8000), trial(tt.extra, 5000))}).Cases[0]
+		var got []string
+		for _, x := range c.Where {
+			got = append(got, x.At)
+		}
+		if diff := cmp.Diff(tt.want, got); diff != "" || !c.Certain() {
+			t.Errorf("%s: certain %v (-want +got):\n%s", tt.name, c.Certain(), diff)
+		}
+	}
+}
+
 // The stage must be found even if noise hides it in the result.
 func TestStageBelowTheNoise(t *testing.T) {
 	m := newMachine(2)
@@ -198,7 +237,7 @@ func (m machine) throughput(change func(*runrecord.Record)) *runrecord.Record {
 		panic(err)
 	}
 	r := &runrecord.Record{Schema: runrecord.Schema, Valid: true, Case: runrecord.Case{Key: c.Key(), Case: c}, CostNs: m.vary(2e9, 0)}
-	r.Counts.Delivered = 200_000
+	r.Counts.Delivered, r.Rates.MessagesPerFrame = 200_000, 64
 	id, peer := "clients/c1", "broker/c1"
 	calls, datagrams := int64(18_000), int64(600_000)
 	r.Conns = []runrecord.Conn{
@@ -207,7 +246,10 @@ func (m machine) throughput(change func(*runrecord.Record)) *runrecord.Record {
 		{ID: peer, Role: "broker", Peer: &id, BytesSent: 850e6, PacketsSent: datagrams, DatagramsSent: &datagrams, SendCalls: &calls},
 	}
 	size := 16e3
-	r.Wakeups = []runrecord.Wakeup{{Place: "writer_write", Count: 50_000, BytesPerWakeup: &size, ItemsHist: runrecord.Histogram{{1, 5000}, {16, 45_000}}}}
+	r.Wakeups = []runrecord.Wakeup{
+		{Place: "publish_executor", Count: 50_000, BytesPerWakeup: new(12e3)},
+		{Place: "writer_write", Count: 50_000, BytesPerWakeup: &size, ItemsHist: runrecord.Histogram{{1, 5000}, {16, 45_000}}},
+	}
 	for i := range r.Conns {
 		r.Conns[i].CongestionEvents, r.Conns[i].LostBy = m.vary(10, 0.1), &runrecord.LostBy{Kernel: new(int64)}
 	}
@@ -244,15 +286,19 @@ func TestCauseOfLowerRate(t *testing.T) {
 			dearer(&r.Processes[1], 2)
 		}},
 		{"small writes", "writer write: bytes at once 16.0 -> 2.00 kB", func(r *runrecord.Record) {
-			*r.Wakeups[0].BytesPerWakeup = 2000
+			*r.Wakeups[1].BytesPerWakeup = 2000
+			dearer(&r.Processes[1], 2)
+		}},
+		{"small writes, which leave room for small steps", "writer write: bytes at once 16.0 -> 2.00 kB", func(r *runrecord.Record) {
+			*r.Wakeups[0].BytesPerWakeup, *r.Wakeups[1].BytesPerWakeup = 2000, 2000
 			dearer(&r.Processes[1], 2)
 		}},
 		{"one message at a time", "writer write: wake-ups for a single item 10.0 -> 100.0 %", func(r *runrecord.Record) {
-			r.Wakeups[0].ItemsHist = runrecord.Histogram{{1, 50_000}}
+			r.Wakeups[1].ItemsHist = runrecord.Histogram{{1, 50_000}}
 			dearer(&r.Processes[1], 2)
 		}},
 		{"small writes, and the losses of many packets", "writer write: bytes at once 16.0 -> 2.00 kB", func(r *runrecord.Record) {
-			*r.Wakeups[0].BytesPerWakeup = 2000
+			*r.Wakeups[1].BytesPerWakeup = 2000
 			r.Conns[2].LostBy.Kernel = m.vary(5_000, 0.001)
 			dearer(&r.Processes[1], 2)
 		}},
@@ -274,6 +320,10 @@ func TestCauseOfLowerRate(t *testing.T) {
 			*r.CostNs *= 2 // the same work takes twice as long, so the processors are half as busy
 			*r.Processes[0].AllocBytes *= 3
 		}},
+		{"small frames", "publish writer: messages a frame 64.0 -> 4.00", func(r *runrecord.Record) {
+			r.Rates.MessagesPerFrame, *r.Wakeups[1].BytesPerWakeup = 4, 2000
+			dearer(&r.Processes[0], 2)
+		}},
 		{"a busy broker", "broker: CPU time", func(r *runrecord.Record) { dearer(&r.Processes[1], 2) }},
 	} {
 		all := pairs(12, func() *runrecord.Record { return m.throughput(func(*runrecord.Record) {}) },
@@ -282,6 +332,25 @@ func TestCauseOfLowerRate(t *testing.T) {
 		if !strings.Contains(got, "where      "+tt.first) || !strings.Contains(got, "lower [") {
 			t.Errorf("%s: want %q first in:\n%s", tt.name, tt.first, got)
 		}
+	}
+}
+
+// The cause of smaller packets was that our clients take more time.
+func TestCauseOfARateBeginsWithItsOrigin(t *testing.T) {
+	m := newMachine(4)
+	trial := func(perCall int64, cpuNs float64) func() *runrecord.Record {
+		return func() *runrecord.Record {
+			r := m.throughput(func(r *runrecord.Record) {
+				r.Conns[0].SendCalls, r.Processes[0].UserNs = new(*r.Conns[0].DatagramsSent/perCall), m.vary(cpuNs, 0.02)
+			})
+			r.Counts.Published, r.Rates.DeliveredMsgsPerSec = r.Counts.Delivered, new(*r.Rates.DeliveredBytesPerSec/4096)
+			return r
+		}
+	}
+	x := explain.Explain("base", "head", []explain.Trials{pairs(14, trial(30, 1.5e9), trial(1, 4e9))})
+	const want = "publishers to broker: datagrams a send call 30.0 -> 1.00, and our clients take more time: "
+	if got := explained.CauseSentence(&x.Cases[0]); !strings.HasPrefix(got, want) {
+		t.Errorf("cause %q, want it to begin with %q", got, want)
 	}
 }
 

@@ -25,6 +25,9 @@ type Frame struct {
 	// profile would hide a slowdown: a saturated server uses the same time for less work.
 	Base, Head float64
 
+	// Purposes divides Base + Head.
+	Purposes map[cputime.Group]float64
+
 	variance float64 // of Head - Base, from sampling alone
 	callees  map[string]*Frame
 }
@@ -44,6 +47,13 @@ func (c *Case) Flame() (*Flame, error) {
 		return nil, err
 	}
 	return f, nil
+}
+
+// CallTree merges CPU profiles of one process that are compared with no others. Their time is in Head.
+func CallTree(profiles []Profile) (*Frame, error) {
+	var f Flame
+	err := f.addSide(profiles, func(frame *Frame, us float64) { frame.Head += us })
+	return f.Root.callee(profiles[0].Process), err
 }
 
 // inBoth returns the profiles that did some work, of the processes that also did some in others.
@@ -76,6 +86,7 @@ func (f *Flame) addSide(profiles []Profile, charge func(frame *Frame, us float64
 			frame.variance += variance
 			for _, name := range slices.Concat([]string{p.Process}, shortStack(s.Functions)) {
 				frame = frame.callee(name)
+				frame.Purposes[s.Group] += us
 				charge(frame, us)
 				frame.variance += variance
 			}
@@ -108,7 +119,7 @@ func (f *Frame) callee(name string) *Frame {
 		f.callees = map[string]*Frame{}
 	}
 	if f.callees[name] == nil {
-		f.callees[name] = &Frame{Name: name}
+		f.callees[name] = &Frame{Name: name, Purposes: map[cputime.Group]float64{}}
 	}
 	return f.callees[name]
 }

@@ -25,6 +25,32 @@ func (c *Case) Cause() *Part {
 	return p
 }
 
+// Stage returns the stage that has a third or more of the change of a latency, or nil. The queues that it fills count for it.
+func (c *Case) Stage() *Change {
+	first := slices.IndexFunc(c.Where, func(x Change) bool { return x.IsStage() })
+	if c.Throughput || first < 0 || c.Where[first].Percentile != c.PartsOf {
+		return nil
+	}
+	us := c.Where[first].Delta
+	for _, x := range c.Where[first+1:] {
+		if x.Queues() {
+			us += x.Delta
+		}
+	}
+	if 1e3*float64(us)/c.PartsNs() < 1.0/3 {
+		return nil
+	}
+	return &c.Where[first]
+}
+
+// Origin returns the first of Where if it can be why a rate takes more CPU time, as smaller packets can. Otherwise it returns nil.
+func (c *Case) Origin() *Change {
+	if !c.Throughput || len(c.Where) == 0 || c.Where[0].causalRank() >= Work {
+		return nil
+	}
+	return &c.Where[0]
+}
+
 func (p *Part) isWait() bool { return p.Kind == PartDisk || p.Kind == PartSleep }
 
 // WaitsMost reports whether the Cause is a wait of the server.

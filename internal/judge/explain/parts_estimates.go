@@ -80,8 +80,8 @@ func (d *divider) onCPU(kind PartKind, processes ...string) Part {
 	}))
 	for _, f := range optional.OrZero(d.Code).Functions {
 		functionNs := d.sign * float64(f.Delta) * 1e3 * workPerMessage
-		isNewWork := f.Counterpart == nil && f.Purpose != cputime.Scheduling && f.Purpose != cputime.Sleeps
-		if slices.Contains(processes, f.Process) && cputime.Named(f.Name) && isNewWork && functionNs > minFunctionShare*ns {
+		isWork := f.Purpose != cputime.Scheduling && f.Purpose != cputime.Sleeps
+		if f.isNewIn(processes) && isWork && functionNs > minFunctionShare*ns {
 			part.Function, part.Line, part.File, part.FunctionNs = f.Name, f.Line, f.File, functionNs*d.delayed
 			if ns == 0 { // the time of the whole process varies too much
 				ns = functionNs
@@ -120,7 +120,7 @@ func (d *divider) roundTrip() Part {
 }
 
 var networkBottlenecks = []runrecord.BottleneckCode{
-	runrecord.BottleneckLoss, runrecord.BottleneckNetworkWindow, runrecord.BottleneckPackets,
+	runrecord.BottleneckLoss, runrecord.BottleneckNetworkWindow, runrecord.BottleneckReceiveQueue, runrecord.BottleneckPackets,
 	runrecord.BottleneckBandwidth, runrecord.BottleneckDelay, runrecord.BottleneckNagle,
 }
 

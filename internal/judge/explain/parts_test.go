@@ -146,7 +146,7 @@ func TestCauseSentence(t *testing.T) {
 		{"a quota", server{rate: 2000}, server{bottleneck: runrecord.BottleneckQuota}, rate, "the bottleneck has become a quota"},
 		{"the same clients", server{}, server{p50: 200, clientCPU: 70}, p50,
 			"the cause is unknown: no measured time accounts for all of the 100 us by which the median latency rose"},
-		{"memory", server{}, server{mb: 30}, runrecord.PeakRSSBytes, "the server holds more memory; only a heap profile can show where"},
+		{"memory", server{}, server{mb: 30}, runrecord.PeakRSSBytes, "the cause is unknown: there are no heap profiles"},
 	} {
 		c := &explainServers(tt.base, tt.head, tt.failed).Cases[0]
 		if diff := cmp.Diff(tt.want, explained.CauseSentence(c)); diff != "" {
@@ -242,9 +242,9 @@ func TestCauseOfAWatchedFigure(t *testing.T) {
 			"the server sleeps in subscribe: 30 ms of the 32 ms by which the median time to a new client's message rose"},
 		{server{cpu: 3000}, 36e6, 40e6, runrecord.ChurnP50,
 			"the cause is unknown: no measured time accounts for all of the 32 ms by which the median time to a new client's message rose"},
-		{server{}, 4e6, 170e6, runrecord.ClientPeakDataBytes, "the clients hold more memory"},
+		{server{}, 4e6, 170e6, runrecord.ClientPeakDataBytes, "the cause is unknown: there are no heap profiles"},
 		{server{clientCPU: 120}, 4e6, 40e6, runrecord.ClientCPUPerDelivery,
-			"our clients take more time: all of the 120 us by which the CPU time per published message rose"},
+			"the cause is unknown: no single function has much of the 120 us by which the CPU time per published message rose"},
 	} {
 		all := pairs(4, sideOf(server{}, 4e6, 40e6), sideOf(tt.head, tt.churnNs, tt.clientBytes))
 		all.Case.Churn, all.KnownWorse = 100, []runrecord.Metric{tt.failed}

@@ -137,7 +137,7 @@ func habitOf(w cputime.Waiter, profiles []Profile) (h waitHabit) {
 		frequencies = append(frequencies, float64(waited.Count)/seconds)
 		rates = append(rates, p.MsgsPerSec)
 		if waited.Count > 0 {
-			h.line, h.file = waited.Line, waitFile(p.File)
+			h.line, h.file = waited.Line, beside(p.File, cputime.WaitSuffix)
 		}
 	}
 	h.share, h.perSecond, h.msgsPerSec = stat.Median(shares), stat.Median(frequencies), stat.Median(rates)

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"math"
 	"os"
@@ -29,6 +30,9 @@ type Profile struct {
 
 	Waits      *cputime.Waits // nil without a wait profile
 	MsgsPerSec float64        // published messages that the system has handled
+
+	Heap       *cputime.Allocations // nil without a heap profile
+	Deliveries float64
 }
 
 // ReadProfiles reads the CPU profiles that the given benchmark runs left in the session directory.
@@ -63,9 +67,16 @@ func readProfileDir(dir string, r *runrecord.Record) ([]Profile, error) {
 			return nil, fmt.Errorf("%s: %w", file, err)
 		}
 		process := strings.TrimSuffix(name, cputime.Suffix)
-		waits, err := readWaits(waitFile(file), r)
+		waits, err := readIfThere(beside(file, cputime.WaitSuffix), cputime.ReadWaits)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", waitFile(file), err)
+			return nil, err
+		}
+		if waits != nil && r.Rates.WindowNs > 0 { // the profile of a short run outlasts the load
+			waits.Covered = min(waits.Covered, time.Duration(r.Rates.WindowNs))
+		}
+		heap, err := readIfThere(beside(file, cputime.HeapSuffix), cputime.ReadAllocations)
+		if err != nil {
+			return nil, err
 		}
 		profiles = append(profiles, Profile{
 			Process:    process,
@@ -75,18 +86,20 @@ func readProfileDir(dir string, r *runrecord.Record) ([]Profile, error) {
 			UsedNs:     cpuNs(r, process),
 			Waits:      waits,
 			MsgsPerSec: messageRate(r),
+			Heap:       heap,
+			Deliveries: float64(r.Completed()),
 		})
 	}
 	return profiles, nil
 }
 
-// waitFile returns the path of the wait profile that belongs to a CPU profile.
-func waitFile(cpuFile string) string {
-	return strings.TrimSuffix(cpuFile, cputime.Suffix) + cputime.WaitSuffix
+// beside returns the path of another profile that belongs to a CPU profile.
+func beside(cpuFile, suffix string) string {
+	return strings.TrimSuffix(cpuFile, cputime.Suffix) + suffix
 }
 
-// readWaits reads the wait profile of a run. It returns nil if there is none.
-func readWaits(file string, r *runrecord.Record) (*cputime.Waits, error) {
+// readIfThere returns nil if the run has no such profile.
+func readIfThere[P any](file string, read func(io.Reader) (*P, error)) (*P, error) {
 	content, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -94,11 +107,11 @@ func readWaits(file string, r *runrecord.Record) (*cputime.Waits, error) {
 	if err != nil {
 		return nil, err
 	}
-	waits, err := cputime.ReadWaits(bytes.NewReader(content))
-	if err == nil && r.Rates.WindowNs > 0 { // the profile of a short run outlasts the load
-		waits.Covered = min(waits.Covered, time.Duration(r.Rates.WindowNs))
+	p, err := read(bytes.NewReader(content))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
 	}
-	return waits, err
+	return p, nil
 }
 
 func readCosts(fsys fs.FS, name string) (cputime.Costs, error) {
@@ -197,6 +210,11 @@ func significantFunctions(functions []Function) []Function {
 		}
 	}
 	return significant
+}
+
+// isNewIn reports whether f is a named function of one of the processes, whose time has not just moved.
+func (f *Function) isNewIn(processes []string) bool {
+	return slices.Contains(processes, f.Process) && cputime.Named(f.Name) && f.Counterpart == nil
 }
 
 func (f *Function) sizeOfChange() float64 { return math.Abs(float64(f.Delta)) }

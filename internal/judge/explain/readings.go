@@ -107,6 +107,10 @@ func readings(r *runrecord.Record) []reading {
 		t.at = r.Checkpoints[i].Name
 		t.readQueue(&r.Checkpoints[i])
 	}
+	if perFrame := r.Rates.MessagesPerFrame; perFrame > 0 {
+		t.at = "publish writer"
+		t.add(amount{value: perFrame}, quantity{name: "messages a frame", topic: wakeupTopic, kind: Writing, slower: ifLower})
+	}
 	for i := range r.Wakeups {
 		t.at = strings.ReplaceAll(r.Wakeups[i].Place, "_", " ")
 		t.readWakeups(&r.Wakeups[i])

@@ -106,18 +106,18 @@ func highestLevel(c *runrecord.Checkpoint) float64 {
 	return itemLevel
 }
 
-// readWakeups adds how much data a reader or writer goroutine handles each time it wakes up.
+// readWakeups adds how much data a goroutine handles each time it wakes up.
 func (t *trialReader) readWakeups(w *runrecord.Wakeup) {
-	if strings.Contains(w.Place, "read") {
-		t.readReaderWakeups(w)
-	} else {
+	if strings.Contains(w.Place, "writer") {
 		t.readWriterWakeups(w)
+	} else {
+		t.readOtherWakeups(w)
 	}
 }
 
-// readReaderWakeups adds the size of reads. A reader takes whatever has arrived, so the size depends
+// readOtherWakeups adds the size of a step that is no write. It takes whatever has arrived and has room, so the size depends
 // on timing and has the kind Waiting.
-func (t *trialReader) readReaderWakeups(w *runrecord.Wakeup) {
+func (t *trialReader) readOtherWakeups(w *runrecord.Wakeup) {
 	t.add(inBytes(optional.OrNaN(w.BytesPerWakeup)), quantity{
 		name:   "bytes at once",
 		topic:  wakeupTopic,

@@ -23,12 +23,17 @@ func (x *Explanation) Named(i int) *Case {
 
 // TellingDifferences returns the differences of the setups. Between two systems, it leaves out the settings that only one has.
 func (c *Case) TellingDifferences() []Difference {
-	if !slices.ContainsFunc(c.SetupDifferences, func(d Difference) bool { return d.isSystem() }) {
+	if !c.SystemsDiffer() {
 		return c.SetupDifferences
 	}
 	return slices.DeleteFunc(slices.Clone(c.SetupDifferences), func(d Difference) bool {
 		return d.Kind == settingFact && (d.Base == "" || d.Head == "")
 	})
+}
+
+// SystemsDiffer reports whether the sides are two systems, and not two versions or settings of one.
+func (c *Case) SystemsDiffer() bool {
+	return slices.ContainsFunc(c.SetupDifferences, func(d Difference) bool { return d.isSystem() })
 }
 
 func (d *Difference) isSystem() bool { return d.Kind == caseFact && d.Name == "system" }

@@ -19,7 +19,7 @@ func TestAFailureOfTheSoakIsNotContradicted(t *testing.T) {
 		head   float64
 		want   []string
 	}{
-		{runrecord.RSSGrowth, 1e6, []string{"rss-growth is higher: ", "MB/min", "the server holds more memory"}},
+		{runrecord.RSSGrowth, 1e6, []string{"rss-growth is higher: ", "MB/min", "--pprof heap"}},
 		{runrecord.P50Growth, 30e3, []string{"p50-growth is higher: ", "us/min"}},
 		{runrecord.Stalls, 1.8e9, []string{"stalls is higher: ", "1.80 s/min"}},
 	} {

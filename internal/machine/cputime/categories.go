@@ -12,14 +12,15 @@
 //     group is "scheduling".
 //  4. Otherwise the package of the innermost frame outside the runtime decides. Helpers of the
 //     standard library, such as locks, buffers and sorting, have no group of their own. Their time
-//     belongs to the package that called them.
+//     belongs to the package that called them. System calls (syscalls.go) and quic-go (quic.go) are divided further.
 //  5. All other samples are in the group "other".
 //
 // Another project's server, whose profile comes from its pprof endpoint or from perf, has no Felix groups: see server.go.
-// The time for which a server waits is in a profile of its own: see waits.go.
+// The time for which a server waits is in a profile of its own: see waits.go. So is its memory: see allocations.go.
 package cputime
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -30,22 +31,28 @@ import (
 type Group string
 
 const (
-	Crypto     Group = "crypto"
-	Sockets    Group = "socket system calls"
-	Files      Group = "file system calls"
-	Sleeps     Group = "sleep system calls"
-	OtherCalls Group = "other system calls"
-	QUIC       Group = "quic-go"
-	Broker     Group = "felix broker"
-	Client     Group = "felix client"
-	Transport  Group = "felix transport"
-	Wire       Group = "felix wire"
-	Bench      Group = "felix bench"   // the rest of this repository, which measures the broker
-	Server     Group = "server's code" // of a server that is a program of its own
-	Copies     Group = "memory copies"
-	Memory     Group = "allocation and GC"
-	Scheduling Group = "scheduling"
-	Other      Group = "other"
+	Crypto      Group = "crypto"
+	Sending     Group = "sending to sockets"
+	Receiving   Group = "receiving from sockets"
+	Sockets     Group = "other socket calls"
+	Files       Group = "file system calls"
+	Sleeps      Group = "sleep system calls"
+	OtherCalls  Group = "other system calls"
+	QUICPacking Group = "quic-go packing"           // and unpacking
+	QUICAcks    Group = "quic-go acks and recovery" // with congestion control
+	QUICStreams Group = "quic-go streams"           // with flow control
+	QUICCrypto  Group = "quic-go encryption"
+	QUICOther   Group = "quic-go connections" // the rest: their loops, timers and queues
+	Broker      Group = "felix broker"
+	Client      Group = "felix client"
+	Transport   Group = "felix transport"
+	Wire        Group = "felix wire"
+	Bench       Group = "felix bench"   // the rest of this repository, which measures the broker
+	Server      Group = "server's code" // of a server that is a program of its own
+	Copies      Group = "memory copies"
+	Memory      Group = "allocation and GC"
+	Scheduling  Group = "scheduling"
+	Other       Group = "other"
 )
 
 // noGroup is the result of a rule that does not match.
@@ -53,7 +60,8 @@ const noGroup Group = ""
 
 // Groups holds the groups of Felix's processes, in the order of a report's rows.
 var Groups = []Group{
-	Crypto, Sockets, Files, Sleeps, OtherCalls, QUIC,
+	Sending, Receiving, Sockets, Files, Sleeps, OtherCalls,
+	QUICPacking, QUICAcks, QUICStreams, QUICCrypto, QUICOther, Crypto,
 	Broker, Client, Transport, Wire, Bench,
 	Copies, Memory, Scheduling, Other,
 }
@@ -63,7 +71,7 @@ var Groups = []Group{
 func classify(stack []*profile.Location) (Group, *profile.Line) {
 	frames := framesOf(stack)
 	runtimeFuncs := leadingRuntimeFuncs(frames)
-	callers := frames[len(runtimeFuncs):]
+	callers := withoutRawCallback(frames[len(runtimeFuncs):])
 
 	group := groupOfRuntime(runtimeFuncs)
 	if group == noGroup {
@@ -113,10 +121,14 @@ func groupOfRuntime(runtimeFuncs []string) Group {
 
 // groupOfCallers applies rules 4 and 5 to the frames that follow the runtime frames.
 func groupOfCallers(callers []*profile.Line) Group {
-	for _, f := range callers {
-		if group := groupOfFrame(f); group == OtherCalls {
+	for i, f := range callers {
+		switch group := groupOfFrame(f); group {
+		case noGroup:
+		case OtherCalls:
 			return groupOfGoCall(callers)
-		} else if group != noGroup {
+		case Crypto, QUICOther:
+			return cmp.Or(groupInQUIC(callers[i:]), group)
+		default:
 			return group
 		}
 	}
@@ -178,7 +190,7 @@ func hasAnyPrefix(name string, prefixes []string) bool {
 }
 
 // packageGroups maps a package path, including its subpackages, to a group. The first match wins.
-// OtherCalls stands for all system calls here, and groupOfGoCall tells them apart.
+// OtherCalls stands for all system calls here, and groupOfGoCall tells them apart. Likewise for QUICOther and groupInQUIC.
 var packageGroups = []struct {
 	path  string
 	group Group
@@ -192,7 +204,7 @@ var packageGroups = []struct {
 	{"internal/poll", OtherCalls},
 	{"net", OtherCalls},
 	{"golang.org/x/net", OtherCalls},
-	{"github.com/quic-go", QUIC},
+	{"github.com/quic-go", QUICOther},
 	{"felix/broker", Broker},
 	{"felix/client", Client},
 	{"felix/internal/felix/transport", Transport},

@@ -82,7 +82,7 @@ func TestServerHasNoGroupsOfFelix(t *testing.T) {
 		t.Fatal(err)
 	}
 	var r Report
-	if err := r.Add("broker", stored(t, p)); err != nil {
+	if _, err := r.Add(Source{Name: "broker"}, stored(t, p)); err != nil {
 		t.Fatal(err)
 	}
 	if got := r.Processes[0].ByGroup[Server].Samples; got != 2*parts || len(r.Groups()) != len(Groups)+1 {

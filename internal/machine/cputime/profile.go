@@ -41,6 +41,10 @@ func readProfile(in io.Reader) ([]stackTime, error) {
 	if err != nil {
 		return nil, err
 	}
+	return stackTimes(p)
+}
+
+func stackTimes(p *profile.Profile) ([]stackTime, error) {
 	countIndex := valueIndex(p, "samples", "count")
 	cpuIndex := valueIndex(p, "cpu", "nanoseconds")
 	if countIndex < 0 || cpuIndex < 0 {
@@ -57,6 +61,15 @@ func readProfile(in io.Reader) ([]stackTime, error) {
 		stacks = append(stacks, stackTime{stack: s.Location, group: group, frame: frame, Spent: spent})
 	}
 	return stacks, nil
+}
+
+// SamplesIn returns the number of samples in a CPU profile, or 0 for any other data.
+func SamplesIn(data []byte) int64 {
+	p, err := profile.ParseData(data)
+	if err != nil || valueIndex(p, "samples", "count") < 0 {
+		return 0
+	}
+	return (&ServerProfile{p}).Samples()
 }
 
 // valueIndex returns the index in Sample.Value of the value with this type and unit, or -1 if the
@@ -96,6 +109,9 @@ func ReadCosts(in io.Reader) (Costs, error) {
 	}
 	costs := Costs{}
 	for _, s := range stacks {
+		if s.frame != nil && groupOfFrame(s.frame) == Crypto { // what has changed is the code that asks for a hash or a cipher
+			s.frame = responsibleFrame(slices.DeleteFunc(framesOf(s.stack), func(f *profile.Line) bool { return groupOfFrame(f) == Crypto }))
+		}
 		costs.addStack(s)
 	}
 	return costs, nil

@@ -48,12 +48,12 @@ func made(t *testing.T, first int) io.Reader {
 
 func report(t *testing.T, runBytes int64) *cputime.Report {
 	t.Helper()
-	r := &cputime.Report{Runs: 2, RunBytes: runBytes}
-	if err := r.Add("broker", made(t, 0)); err != nil {
+	r := &cputime.Report{Runs: 2, RunBytes: map[string]int64{"": runBytes}}
+	if _, err := r.Add(cputime.Source{Name: "broker"}, made(t, 0)); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 { // two runs of the same process share a column
-		if err := r.Add("publisher", made(t, len(stacks)-3)); err != nil {
+		if _, err := r.Add(cputime.Source{Name: "publisher"}, made(t, len(stacks)-3)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -89,17 +89,17 @@ func TestReport(t *testing.T) {
 
 // Other kinds of profiles must be refused, and must not add a column.
 func TestAddRefuses(t *testing.T) {
-	heap := &profile.Profile{
-		SampleType: []*profile.ValueType{{Type: "alloc_space", Unit: "bytes"}},
-		PeriodType: &profile.ValueType{Type: "space", Unit: "bytes"}, Period: 1,
+	mutex := &profile.Profile{
+		SampleType: []*profile.ValueType{{Type: "contentions", Unit: "count"}, {Type: "delay", Unit: "nanoseconds"}},
+		PeriodType: &profile.ValueType{Type: "contentions", Unit: "count"}, Period: 1,
 	}
 	var b bytes.Buffer
-	if err := heap.Write(&b); err != nil {
+	if err := mutex.Write(&b); err != nil {
 		t.Fatal(err)
 	}
-	for name, in := range map[string]io.Reader{"heap": &b, "text": strings.NewReader("no profile"), "empty": strings.NewReader("")} {
+	for name, in := range map[string]io.Reader{"mutex": &b, "text": strings.NewReader("no profile"), "empty": strings.NewReader("")} {
 		r := &cputime.Report{}
-		if err := r.Add("broker", in); err == nil || len(r.Processes) > 0 {
+		if _, err := r.Add(cputime.Source{Name: "broker"}, in); err == nil || len(r.Processes)+len(r.Heaps) > 0 {
 			t.Errorf("%s: error %v and %d processes, want an error and none", name, err, len(r.Processes))
 		}
 	}

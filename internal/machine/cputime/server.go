@@ -123,11 +123,28 @@ func groupOfCallees(frames []serverFrame, fallback Group) Group {
 	for _, f := range frames {
 		if group := f.group(); group == OtherCalls && f.inGo {
 			return groupOfGoCall(user)
+		} else if group == Sockets {
+			return directionOfCallees(frames)
 		} else if group != noGroup {
 			return group
 		}
 	}
 	return fallback
+}
+
+// directionOfCallees tells whether a call on a socket sends or receives. Of the kernel's frames only the system call counts,
+// because a send on loopback also runs the functions that receive.
+func directionOfCallees(frames []serverFrame) Group {
+	for _, f := range frames {
+		name := withoutReceiver(f.bareName())
+		if f.inKernel() {
+			name = callOfEntry(f.Function.Name)
+		}
+		if direction := directionOf(name); direction != noGroup {
+			return direction
+		}
+	}
+	return Sockets
 }
 
 // bareName returns the function's name without the prefixes of glibc's inner names, such as __GI___libc_write.

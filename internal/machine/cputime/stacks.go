@@ -8,6 +8,7 @@ import (
 // Stack is a call stack and the CPU time that was sampled in it.
 type Stack struct {
 	Functions []string // outermost first, with inlined functions; empty if the profile has no symbols for it
+	Group     Group
 	Spent
 }
 
@@ -19,7 +20,7 @@ func ReadStacks(in io.Reader) ([]Stack, error) {
 	}
 	stacks := make([]Stack, len(samples))
 	for i, s := range samples {
-		stacks[i].Spent = s.Spent
+		stacks[i].Spent, stacks[i].Group = s.Spent, s.group
 		for _, frame := range slices.Backward(framesOf(s.stack)) {
 			stacks[i].Functions = append(stacks[i].Functions, frame.Function.Name)
 		}

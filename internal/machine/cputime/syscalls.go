@@ -30,6 +30,45 @@ func groupOfCall(name string) Group {
 
 // groupOfGoCall returns the group of a system call in a Go program, from its frames, innermost first.
 func groupOfGoCall(frames []*profile.Line) Group {
+	group := kindOfGoCall(frames)
+	if group != Sockets {
+		return group
+	}
+	for _, f := range frames {
+		if _, name := splitFuncName(f.Function.Name); groupOfFrame(f) == OtherCalls {
+			if direction := directionOf(withoutReceiver(name)); direction != noGroup {
+				return direction
+			}
+		}
+	}
+	return Sockets
+}
+
+// directionOf returns Sending or Receiving for a call on a socket or its wrapper, or noGroup if it does neither.
+func directionOf(name string) Group {
+	switch name = strings.TrimPrefix(strings.ToLower(name), "raw"); {
+	case hasAnyPrefix(name, []string{"send", "write"}):
+		return Sending
+	case hasAnyPrefix(name, []string{"recv", "read"}):
+		return Receiving
+	}
+	return noGroup
+}
+
+// withoutRawCallback cuts off the function that a syscall.RawConn has called back to make a system call. One such wrapper often
+// serves both directions, so the time belongs to whoever has asked for the read or the write. frames are innermost first.
+func withoutRawCallback(frames []*profile.Line) []*profile.Line {
+	known := slices.IndexFunc(frames, func(f *profile.Line) bool { return groupOfFrame(f) != noGroup })
+	if known < 0 || groupOfFrame(frames[known]) != OtherCalls {
+		return frames
+	}
+	return frames[max(0, slices.IndexFunc(frames, func(f *profile.Line) bool {
+		return f.Function.Name == "internal/poll.(*FD).RawRead" || f.Function.Name == "internal/poll.(*FD).RawWrite"
+	})):]
+}
+
+// kindOfGoCall is groupOfGoCall without the direction.
+func kindOfGoCall(frames []*profile.Line) Group {
 	for _, f := range frames {
 		pkg, name := splitFuncName(f.Function.Name)
 		switch {

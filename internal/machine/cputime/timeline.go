@@ -65,7 +65,7 @@ func (p *Piece) add(functions []string, spent Spent) {
 
 // felixFunctions returns the functions on a stack of Felix that can be responsible for its time, innermost first.
 func felixFunctions(stack []*profile.Location) (names []string) {
-	for _, f := range framesOf(stack) {
+	for _, f := range withoutRawCallback(framesOf(stack)) {
 		if group := groupOfFrame(f); group != noGroup && group != OtherCalls || f.Function.Name == collectorFunction {
 			names = append(names, f.Function.Name)
 		}

@@ -7,7 +7,7 @@ import (
 
 // TopFunction is a function with much of a process's CPU time. That includes the libraries and system calls that it calls.
 type TopFunction struct {
-	Process  string  `json:"process"`
+	Source
 	Function string  `json:"function"` // work for which no function is responsible has its group in brackets
 	Group    Group   `json:"group"`    // on which it spent most
 	Samples  int64   `json:"samples"`
@@ -15,12 +15,12 @@ type TopFunction struct {
 	Share    float64 `json:"share"` // of the process's CPU time
 }
 
-// Top returns at most n functions of the process, the one with the most CPU time first.
+// Top returns at most n functions of the process, the one with the most CPU time first. Each has RankedSamples.
 func (p *Process) Top(n int) []TopFunction {
 	var spenders []TopFunction
 	for s, cost := range p.costs {
 		spenders = append(spenders, TopFunction{
-			Process: p.Name, Function: cmp.Or(s.Function, "["+string(s.Group)+"]"), Group: s.Group,
+			Source: p.Source, Function: cmp.Or(s.Function, "["+string(s.Group)+"]"), Group: s.Group,
 			Samples: cost.Samples, CPUNs: int64(cost.CPU), Share: p.Share(cost.Spent),
 		})
 	}
@@ -37,6 +37,7 @@ func (p *Process) Top(n int) []TopFunction {
 		functions[i].CPUNs += s.CPUNs
 		functions[i].Share += s.Share
 	}
+	functions = slices.DeleteFunc(functions, func(f TopFunction) bool { return f.Samples < RankedSamples })
 	slices.SortFunc(functions, byCPUTime)
 	return functions[:min(n, len(functions))]
 }

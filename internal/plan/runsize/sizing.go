@@ -287,6 +287,10 @@ const (
 	closedLoopDeliveries = 25_000 // beyond these, trials differ by more than a longer one gains
 )
 
+// MaxProfiledTime is the longest that a run of automatic length goes on for the samples of its profile. A server that uses less
+// than a sixth of a CPU does not give Go's profiler enough in that time.
+const MaxProfiledTime = time.Minute
+
 // Duration returns the given --duration, or else the time that the shape of the load asks for, which is 0 without a cycle. That
 // time has whole cycles: four if they fit into a minute, and at least as many as a recovery needs.
 func Duration(c *workload.Case, given time.Duration) time.Duration {

@@ -24,9 +24,9 @@ type Screen struct {
 	Lead     []string // optional; answers that come before the verdict, and are never cut
 	Headline string
 	Passed   bool
+	Answer   []Remark // optional; the cause and the next step. It is never cut, and Chart then follows Findings
 	Chart    []string // optional; lines that must not be wrapped, so it is left out if they are too wide
 	Reasons  []string
-	Answer   []Remark // optional; the cause and the next step. It is never cut, and Chart then follows it
 	Findings []Remark // optional; what is better and what is worse. It is never cut
 	Table    Table
 	Second   Table   // optional; never cut
@@ -122,7 +122,7 @@ func (s Screen) lines(p portion, allRows int) []string {
 		reasons = append(reasons, wrap("  - ", reason)...)
 	}
 	if len(s.Answer) > 0 {
-		lines = slices.Concat(lines, reasons, linesOf(s.Answer), linesOf(s.Findings), chart)
+		lines = slices.Concat(lines, linesOf(s.Answer), []string{""}, reasons, linesOf(s.Findings), chart)
 	} else {
 		lines = slices.Concat(lines, chart, reasons, linesOf(s.Findings))
 	}

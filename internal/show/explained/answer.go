@@ -21,7 +21,7 @@ const (
 	effectLabel   = "effect"
 )
 
-// Answer returns what belongs right below a verdict: the load that differs most, the cause, and the next step. It is empty if
+// Answer returns what belongs right below a verdict: the cause, the load that differs most, and the next step. It is empty if
 // nothing has changed. If the verdict is a failure, the cause of an improvement is no answer either.
 func Answer(x *explain.Explanation, failed bool) []Paragraph {
 	if len(x.Cases) == 0 || x.Run != nil {
@@ -36,7 +36,7 @@ func Answer(x *explain.Explanation, failed bool) []Paragraph {
 	if slices.ContainsFunc(c.Needs, func(n explain.Need) bool { return n.Needed != nil && *n.Needed }) {
 		load = append(load, "the regression needs "+needSentences(c)[0])
 	}
-	return withoutEmpty(append([]Paragraph{{"load", load}, causeParagraph(c)}, nextParagraphs(x, c)...))
+	return withoutEmpty(append([]Paragraph{causeParagraph(c), {"load", load}}, nextParagraphs(x, c)...))
 }
 
 // Evidence returns the paragraphs that follow Answer(failed), and do not repeat it. Unless it is verbose, it leaves out side

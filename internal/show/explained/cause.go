@@ -34,15 +34,34 @@ func CauseSentence(c *explain.Case) string {
 	if effect != nil && len(c.Unvaried) > 0 {
 		return "the sides ran with " + c.Unvaried.Brief() + ", so no other cause can be told"
 	}
-	if effect != nil && effect.OfMemory() {
-		return memorySentence(c, effect)
+	if c.SiteIsCause() {
+		return siteSentence(c.Site)
 	}
-	if p := c.Cause(); p != nil {
-		const nearlyAll = 0.8
-		if p.FunctionNs > 0 && p.FunctionNs < nearlyAll*math.Abs(p.Ns) { // the figure of the whole part would pass for the function's
-			return fmt.Sprintf("%s: %s, %s of that%s", deed(c, &explain.Part{Kind: p.Kind, Ns: p.Ns}), shareText(c, p), timeText(p.FunctionNs), place(p))
+	if effect != nil && effect.OfMemory() {
+		return "the cause is unknown: " + noSiteText(c, effect)
+	}
+	p, stage := c.Cause(), c.Stage()
+	switch {
+	case p != nil && p.Function != "":
+		return partSentence(c, p)
+	case p != nil && c.Origin() != nil:
+		return changeSentence(c.Origin()) + ", and " + partSentence(c, p)
+	case stage != nil:
+		ns := 1e3 * float64(stage.Delta)
+		text := fmt.Sprintf("the stage %s takes %s: %s", stage.At, phrase.Either(ns > 0, "longer", "less time"),
+			shareText(c, &explain.Part{Ns: math.Copysign(min(math.Abs(ns), math.Abs(c.PartsNs())), ns)}))
+		if i := slices.IndexFunc(c.Where, func(x explain.Change) bool { return x.Queues() }); i >= 0 && ns > 0 && !stage.Queues() {
+			text += ", so that messages queue in " + c.Where[i].At
 		}
-		return deed(c, p) + ": " + shareText(c, p)
+		if p != nil {
+			text += "; " + deed(c, p)
+		}
+		return text
+	case p != nil && c.PartsOf.Info().Kind == runrecord.CostMetric && len(c.Parts) == 1: // the part is the metric itself
+		return "the cause is unknown: " + phrase.Either(c.Code == nil, "there are no CPU profiles to divide ", "no single function has much of ") +
+			fmt.Sprintf("the %s %s", timeText(p.Ns), changeText(PartsName(c), p.Ns))
+	case p != nil:
+		return partSentence(c, p)
 	}
 	if b := c.NewLimit(); b != nil {
 		return "the bottleneck has become " + b.String()
@@ -60,6 +79,14 @@ func CauseSentence(c *explain.Case) string {
 		text += "; the stage that changed most is " + c.Where[i].At
 	}
 	return text
+}
+
+func partSentence(c *explain.Case, p *explain.Part) string {
+	const nearlyAll = 0.8
+	if p.FunctionNs > 0 && p.FunctionNs < nearlyAll*math.Abs(p.Ns) { // the figure of the whole part would pass for the function's
+		return fmt.Sprintf("%s: %s, %s of that%s", deed(c, &explain.Part{Kind: p.Kind, Ns: p.Ns}), shareText(c, p), timeText(p.FunctionNs), place(p))
+	}
+	return deed(c, p) + ": " + shareText(c, p)
 }
 
 // deed says who spends the time of a part, and where.
@@ -104,7 +131,11 @@ func shareText(c *explain.Case, p *explain.Part) string {
 	if c.Overload != nil {
 		return partOf(p.Ns, c.Overload.PerMessageNs) + " that each message now takes, so it falls behind"
 	}
-	return fmt.Sprintf("%s by which the %s %s", partOf(p.Ns, c.PartsNs()), PartsName(c), phrase.Either(p.Ns > 0, "rose", "fell"))
+	return partOf(p.Ns, c.PartsNs()) + " " + changeText(PartsName(c), p.Ns)
+}
+
+func changeText(name string, delta float64) string {
+	return fmt.Sprintf("by which the %s %s", name, phrase.Either(delta > 0, "rose", "fell"))
 }
 
 // partOf returns a text such as "260 us of the 324 us".
@@ -134,31 +165,60 @@ func waiterSentences(c *explain.Case, sampleSize string) []string {
 const waitProfileHint = "to name the function that waits, give a Go server a pprof endpoint at {pprof}; " +
 	"for another, perf needs its symbols and kernel.perf_event_paranoid=1"
 
-// memorySentence says who allocates more, or keeps more of what it allocates.
-func memorySentence(c *explain.Case, effect *explain.Effect) string {
-	more := phrase.Either(effect.LooksWorse(), "more", "less")
-	switch effect.Metric {
-	case runrecord.AllocBytesPerDelivery:
-		return "the server allocates " + more + " memory for each delivery"
-	case runrecord.ClientAllocBytesPerDelivery:
-		return "the clients allocate " + more + " memory for each delivery"
-	case runrecord.ClientPeakDataBytes:
-		return "the clients hold " + more + " memory"
+const (
+	foreignHeapHint = "take a heap profile of each server under this load: go tool pprof URL/debug/pprof/heap for Go, or heaptrack"
+	leakHint        = "run this load in latencydemo with --pprof heap --session DIR; analysis cpu DIR then lists what stays in use"
+)
+
+// siteSentence says which function allocates more, or has allocated what stays in use.
+func siteSentence(s *explain.Site) string {
+	bytes := func(n float64) string { return phrase.Quantity("B", math.Abs(n)) }
+	more, info := phrase.Either(s.Change > 0, "more", "less"), s.Metric.Info()
+	at := place(&explain.Part{Function: s.Function, Line: s.Line})
+	if s.Value == explain.InUseSpace {
+		return fmt.Sprintf("%s %s of the memory that is allocated%s: %s -> %s in use, and the %s %s by %s",
+			phrase.Either(info.OfClients, "the clients keep", "the server keeps"), more, at, bytes(s.Base), bytes(s.Head),
+			info.PlainName, phrase.Either(s.Change > 0, "rose", "fell"), bytes(s.Change))
 	}
-	text := "the server holds " + more + " memory"
-	switch allocated := c.ServerAllocations(); {
-	case allocated != nil && allocated.Significant && allocated.LooksWorse() == effect.LooksWorse():
-		return text + ", and allocates " + more + ": " + medians(allocated)
-	case allocated != nil && allocated.Finding() == contrast.Same:
-		return text + ", although it allocates as much for each message as before"
+	text := phrase.Either(info.OfClients, "the clients allocate ", "the server allocates ") + more + at
+	switch s.Value {
+	case "":
+		return text + ", as the CPU profiles show"
+	case explain.AllocObjects:
+		return fmt.Sprintf("%s: %.0f %% of the %s %s allocations for each delivery", text, 100*s.Share, phrase.Digits(math.Abs(s.Change)),
+			phrase.Either(s.Change > 0, "more", "fewer"))
 	}
-	return text + "; only a heap profile can show where"
+	return fmt.Sprintf("%s: %.0f %% of the %s %s", text, 100*s.Share, bytes(s.Change), changeText(info.PlainName, s.Change))
 }
 
-// peekAtCause returns the command that shows the callers of the responsible function, or "" if that is unknown.
+// noSiteText says what is known of a change in memory for which no function accounts.
+func noSiteText(c *explain.Case, effect *explain.Effect) string {
+	text := phrase.Either(c.HasHeapProfiles(effect), "no single function in the heap profiles has much of the change", "there are no heap profiles")
+	if effect.OfAllocations() || effect.Metric.Info().OfClients {
+		return text
+	}
+	switch allocated := c.ServerAllocations(); {
+	case allocated != nil && allocated.Significant && allocated.LooksWorse() == effect.LooksWorse():
+		text += "; the server allocates " + phrase.Either(effect.LooksWorse(), "more", "less") + ": " + medians(allocated)
+	case allocated != nil && allocated.Finding() == contrast.Same:
+		text += "; the server allocates as much for each message as before"
+	}
+	return text
+}
+
+// peekAtCause returns the command that shows the callers of the responsible function, or "" if that is unknown. If heap profiles
+// name no function, the command lists their differences.
 func peekAtCause(c *explain.Case) string {
+	if s := c.Site; c.SiteIsCause() {
+		return peekCommand(phrase.Either(s.Value != "", "-"+string(s.Value)+" ", ""), s.Function, s.File)
+	}
+	if e := c.LeadingEffect(); e != nil && e.OfMemory() {
+		if base, head := c.HeapFiles(e); base != "" {
+			return fmt.Sprintf("go tool pprof -top -%s -diff_base %s %s", e.HeapValue(), phrase.Shell(base), phrase.Shell(head))
+		}
+	}
 	if p := c.Cause(); p != nil && p.Function != "" && p.File != "" {
-		return peekCommand(p.Function, p.File)
+		return peekCommand("", p.Function, p.File)
 	}
 	return ""
 }
@@ -175,8 +235,10 @@ func NextStep(c *explain.Case) string {
 		return c.Unvaried.Advice()
 	case NextStepIsCommand(c):
 		return peekAtCause(c)
+	case effect != nil && effect.OfMemory() && c.OnlyServersDiffer:
+		return foreignHeapHint
 	case effect != nil && effect.OfMemory():
-		return "compare heap profiles of both sides; latencydemo --pprof heap takes those of Felix"
+		return phrase.Either(effect.OfSoak(), leakHint, "")
 	case limit != nil && limit.Try != "" && (cause == nil || cause.Kind == explain.PartNetwork):
 		return "try " + strings.TrimPrefix(limit.Try, "try ")
 	case effect == nil && cause == nil:

@@ -142,12 +142,13 @@ func functionSentence(f *explain.Function, unit string) string {
 }
 
 // functionLabel returns the display name of the function, followed by its hottest source line. It also
-// names the kind of work if the time went to system calls, copying, memory management or scheduling
+// names the kind of work if the time went to system calls, cryptography, copying, memory management or scheduling
 // rather than to the function's own code.
 func functionLabel(f *explain.Function) string {
 	var details []string
 	switch f.Purpose {
-	case cputime.Sockets, cputime.Files, cputime.Sleeps, cputime.OtherCalls, cputime.Copies, cputime.Memory, cputime.Scheduling:
+	case cputime.Sending, cputime.Receiving, cputime.Sockets, cputime.Files, cputime.Sleeps, cputime.OtherCalls,
+		cputime.Crypto, cputime.Copies, cputime.Memory, cputime.Scheduling:
 		details = append(details, string(f.Purpose))
 	}
 	if f.Line != "" {
@@ -172,7 +173,7 @@ func shortLine(line string) string {
 // that take them. With profiles, it returns a pprof command that shows the callers of the function
 // that changed most. The result may be empty.
 func nextCommands(x *explain.Explanation, c *explain.Case) []string {
-	if c.Code == nil {
+	if c.Code == nil || c.LacksHeapProfiles() {
 		if c.WorthProfiling() && x.ProfileCommand != "" {
 			return []string{x.ProfileCommand}
 		}
@@ -188,13 +189,13 @@ func nextCommands(x *explain.Explanation, c *explain.Case) []string {
 	if largest.Name == "" || largest.File == "" {
 		return nil
 	}
-	return []string{peekCommand(largest.Name, largest.File)}
+	return []string{peekCommand("", largest.Name, largest.File)}
 }
 
 // peekCommand returns the command that shows the callers of a function in a profile.
-func peekCommand(function, file string) string {
+func peekCommand(flags, function, file string) string {
 	pattern := strings.ReplaceAll(regexp.QuoteMeta(function), "'", ".") // a lifetime of Rust would end the quotes
-	return fmt.Sprintf("go tool pprof -peek '^%s$' %s", pattern, phrase.Shell(file))
+	return fmt.Sprintf("go tool pprof %s-peek '^%s$' %s", flags, pattern, phrase.Shell(file))
 }
 
 // workOrWait says whether the extra time is spent computing or waiting. It returns nil if the measurements cannot tell.

@@ -20,11 +20,12 @@ func markdownSummary(headline string, s display.Screen, chart string) string {
 		b.WriteString("\n")
 	}
 	fmt.Fprintf(&b, "### %s\n\n", display.Escape(headline))
+	b.WriteString(markdownList(s.Answer))
 	for _, reason := range FirstReasons(s.Reasons, maxReasons) {
 		fmt.Fprintf(&b, "- %s\n", display.Escape(reason))
 	}
 	remarks := display.WithoutDetails(s.Remarks)
-	b.WriteString(markdownList(slices.Concat(s.Answer, s.Findings, remarks[:min(len(remarks), maxRemarks)])))
+	b.WriteString(markdownList(slices.Concat(s.Findings, remarks[:min(len(remarks), maxRemarks)])))
 	if len(remarks) > maxRemarks {
 		fmt.Fprintf(&b, "- and %d more\n", len(remarks)-maxRemarks)
 	}

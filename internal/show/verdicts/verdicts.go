@@ -46,7 +46,7 @@ func Of(result gate.Result) Report {
 }
 
 // Explained lays out the result of a gate with its explanation, which may be nil. The cause and the next step stand right below
-// the reasons, and the evidence below the tables.
+// the headline, and the evidence below the tables.
 func Explained(result gate.Result, x *explain.Explanation, verbose bool) Report {
 	r := Of(result)
 	if x == nil {

@@ -157,6 +157,7 @@ func (o *Options) Spec(args []string, stderr io.Writer) runplan.Spec {
 			sizes.Climb = &climb
 		}
 	}
+	_, sizes.SharesProfile = lookupEnv(o.environ, session.SharedProfileEnv)
 	return runplan.Spec{
 		Case:     o.Workload,
 		Sizes:    sizes,

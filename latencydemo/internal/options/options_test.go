@@ -15,6 +15,7 @@ import (
 
 	"felix/internal/plan/levels"
 	"felix/internal/plan/workload"
+	"felix/internal/session"
 	_ "felix/internal/testkit/hermetic"
 	"felix/latencydemo/internal/trial/runplan"
 )
@@ -383,5 +384,19 @@ func TestWithout(t *testing.T) {
 				t.Errorf("got %q, want %q", got, tt.want)
 			}
 		})
+	}
+}
+
+// A gate adds up the profiles of many trials, which would take minutes if each went on for its own samples.
+func TestSharedProfileKeepsTheLength(t *testing.T) {
+	for want, environ := range map[bool][]string{true: nil, false: {session.SharedProfileEnv + "=1"}} {
+		o, err := Parse([]string{"--pprof", "cpu", "--out", "profiles"}, environ)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p, err := runplan.New(o.Spec(nil, nil))
+		if err != nil || p.FillsProfile() != want {
+			t.Errorf("with %q: error %v, want FillsProfile() = %v", environ, err, want)
+		}
 	}
 }

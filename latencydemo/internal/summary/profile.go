@@ -1,6 +1,7 @@
 package summary
 
 import (
+	"felix/internal/machine/cputime"
 	"felix/internal/show/markup"
 	"felix/internal/small/phrase"
 )
@@ -12,9 +13,17 @@ func (s *summary) topFunctions() int {
 	if top == nil {
 		return 0
 	}
-	s.Line("profile", "top functions of the server, by CPU time; n=%d samples", top.Samples)
+	s.Line("profile", "top functions of the server, by CPU time; %s", cputime.Size(top.Samples))
 	for _, f := range top.Functions {
-		s.Line("", "%-6s  %s", phrase.Percent(f.Share)+" %", phrase.Cut(markup.Clean(phrase.Function(f.Name)), nameWidth))
+		s.Line("", "%-6s  %s", cputime.Percent(f.Share, top.Samples), phrase.Cut(markup.Clean(phrase.Function(f.Name)), nameWidth))
 	}
-	return 1 + len(top.Functions)
+	switch {
+	case len(top.Functions) == 0:
+		s.Line("", "%s; raise --duration or the load", cputime.Unranked)
+	case top.Samples < cputime.EnoughSamples:
+		s.Line("", "functions with fewer than %d samples get no rank; raise --duration or the load", cputime.RankedSamples)
+	default:
+		return 1 + len(top.Functions)
+	}
+	return 2 + len(top.Functions)
 }

@@ -39,7 +39,7 @@ var kindHooks = map[*workload.RunKind]func(*load) hook{
 	workload.ConsumeRun:    consumeHook,
 	workload.FaultRun:      faultHook,
 	workload.ConnectRun:    connectHook,
-	workload.LatencyRun:    nil,
+	workload.LatencyRun:    latencyHook,
 	workload.IdleRun:       nil,
 	workload.ChurnRun:      nil,
 	workload.AloneRun:      nil,
@@ -72,7 +72,7 @@ func (h hook) done(limits runplan.PhaseLimits, p *polled) float64 {
 // throughputHook ends a measurement without limits once it is large enough.
 func throughputHook(l *load) hook {
 	sizing := sizingAhead(l.plan, l.warmup)
-	watch := control.LengthWatch{Sizing: sizing}
+	watch := control.LengthWatch{Sizing: sizing, Holds: l.profile.holds}
 	return hook{
 		follow: func(p *polled) bool {
 			var delivered int64

@@ -19,9 +19,10 @@ import (
 // messages have arrived. Its steps are warmUp, readCounters, measure and drain, and result returns what they have seen.
 type load struct {
 	*clients
-	system *system
-	slicer *drive.Slicer // may be nil
-	live   *liveReport
+	system  *system
+	slicer  *drive.Slicer // may be nil
+	live    *liveReport
+	profile *profileWatch // nil unless the plan FillsProfile
 
 	hook    hook // of the kind of run; zero until the measurement
 	outages outageFollower
@@ -153,6 +154,9 @@ func (l *load) measure(ctx context.Context) {
 		l.seen.LastSubs, l.log.LoginRefused = subs, cmp.Or(l.log.LoginRefused, pub.LoginRefused)
 		now := &polled{pub: pub, subs: subs, reached: meter.update(pub, subs, l.now()), finished: meter.finished(subs)}
 		clock.done = l.hook.done(l.plan.MeasureLimits(), now)
+		if l.profile.isHolding() {
+			clock.done = l.profile.share(now.reached.Elapsed)
+		}
 		l.report(runplan.Progress{
 			Phase:     runplan.PhaseMeasure,
 			Published: pub.Published,

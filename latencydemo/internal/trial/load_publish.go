@@ -95,6 +95,8 @@ func (l *load) stopForIntruder(stream string) bool {
 func (l *load) publishersAwaited() string {
 	subs, pub := l.arrivals(), l.sides.pubs.Progress()
 	switch {
+	case l.profile.isHolding():
+		return l.profile.awaited()
 	case l.log.ReachedMeasuring() && l.plan.EndsBySize() && l.plan.Case.Load == workload.LoadFlood:
 		return "a valid flood; --rate max is quicker"
 	case l.log.ReachedMeasuring():

@@ -66,6 +66,17 @@ func (p *profiler) attachToServer(ctx context.Context, a *role.Access, set serve
 	attaching.Wait()
 }
 
+// watch returns nil unless the plan FillsProfile.
+func (p *profiler) watch() *profileWatch {
+	switch {
+	case !p.plan.FillsProfile():
+		return nil
+	case p.plan.Traits.OwnServer:
+		return &profileWatch{count: (&usage.PieceCounter{Dir: p.doc.Dir}).Samples}
+	}
+	return &profileWatch{count: func() (int64, bool) { return p.cpu.Samples() }}
+}
+
 func (p *profiler) mark() {
 	p.cpu.Mark()
 	p.waits.Mark()

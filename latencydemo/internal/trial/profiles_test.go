@@ -11,6 +11,8 @@ import (
 
 	"github.com/google/pprof/profile"
 
+	"felix/internal/machine/cputime"
+	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
 	"felix/latencydemo/internal/trial"
 	"felix/latencydemo/internal/trial/runplan"
@@ -80,4 +82,20 @@ func TestProfilesOfAKilledBroker(t *testing.T) {
 	if !slices.Contains(r.Perturbed, "pprof cpu") {
 		t.Errorf("perturbed %q", r.Perturbed)
 	}
+}
+
+// A run of automatic length ends by its samples or by its longest time, whichever the machine lets it reach first.
+func TestProfileIsFilled(t *testing.T) {
+	if apart(t) {
+		return
+	}
+	s := small(workload.Case{Payload: 64, Publishers: 8, Topology: workload.TopologySplit})
+	s.Sizes.Total, s.Pprof = 0, runplan.Profiles{runplan.ProfileCPU}
+	r := run(t, t.Context(), s)
+	mustBeValid(t, r)
+	samples, lasted := r.TopFunctions.Samples, time.Duration(r.Phases.MeasureNs)
+	if samples < cputime.EnoughSamples && lasted < runsize.MaxProfiledTime || samples > 2*cputime.EnoughSamples {
+		t.Errorf("%d samples in %v", samples, lasted)
+	}
+	t.Logf("%d samples in %v", samples, lasted)
 }

@@ -51,6 +51,7 @@ func (t *trial) setUp(ctx context.Context) error {
 	t.profiler.attachToServer(ctx, t.system.access, t.watch.set)
 	t.live = liveReport{plan: t.plan(), sides: t.sides, watch: t.watch, inquiry: &t.inquiry}
 	t.load = newLoad(t.system, t.slicer, t.crowd, &t.live)
+	t.load.profile = t.profiler.watch()
 	return nil
 }
 

@@ -2,8 +2,8 @@ package engine
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"time"
@@ -44,7 +44,7 @@ func (x *Engine) Explain(v gate.Result) (*explain.Explanation, error) {
 	cases := explanation.Cases
 	worthProfiling := len(cases) > 0 && cases[0].WorthProfiling() && !x.Spec.IsLongCase(cases[0].Name)
 	if worthProfiling && !x.Interrupted() {
-		if err := x.profileCase(cases[0].Name, base, head, cases[0].OnlyServersDiffer); err != nil {
+		if err := x.profileCase(&cases[0], base, head); err != nil {
 			return nil, err
 		}
 		// Explain again, now that the session directory holds the profiles.
@@ -134,26 +134,32 @@ const (
 	profiledTime = 2 * time.Second
 )
 
-// profileCase profiles the arms base and head on the named case. Profiled pairs from an earlier invocation
-// are reused.
-func (x *Engine) profileCase(name, base, head string, onlyServersDiffer bool) error {
-	caseIndex := x.Arms.indexOfReportedCase(name)
+// profileCase profiles the arms base and head on the case. Profiled pairs from an earlier invocation are reused.
+func (x *Engine) profileCase(c *explain.Case, base, head string) error {
+	caseIndex := x.Arms.indexOfReportedCase(c.Name)
 	if caseIndex < 0 {
-		return fmt.Errorf("the grid has no case %q", name)
+		return fmt.Errorf("the grid has no case %q", c.Name)
+	}
+	kinds, what, wanted := explain.ProfileKinds(false), "CPU profiles", ""
+	switch {
+	case c.OnlyServersDiffer: // what was missing for the server's profile may be there by now, but more pairs would lack it too
+		wanted = explain.ServerProcess + cputime.Suffix
+	case len(c.MemoryEffects()) > 0:
+		kinds, what, wanted = explain.ProfileKinds(true), "CPU and heap profiles", "*"+cputime.HeapSuffix
 	}
 	pairs, takes := x.Estimate().profiledPairs(caseIndex), x.Estimate().profilingTime(caseIndex)
-	s := x.newExplainingSession(x.profiledArms(caseIndex, base, head), pairs, store.ProfiledFile, "with CPU profiles")
+	s := x.newExplainingSession(x.profiledArms(caseIndex, base, head, kinds), pairs, store.ProfiledFile, "with "+what)
 	order := design.Pairs{Only: []int{caseIndex}}
 	var stale func() []string
-	if onlyServersDiffer { // what was missing for the server's profile may be there by now, but more pairs would lack it too
-		stale = func() []string { return withoutServerProfile(s) }
+	if wanted != "" {
+		stale = func() []string { return withoutProfile(s, wanted) }
 	}
 	order.After = func(pair int) bool {
 		lacksProfile := stale != nil && stale() != nil
 		return !lacksProfile && (pair+1 != clearProfiledPairs || !x.namesCause(base, head))
 	}
 	return x.runExplaining(s, order, pairs, stale,
-		fmt.Sprintf("taking CPU profiles of %s, in about %s", x.Arms.briefCaseName(caseIndex), phrase.About(takes)))
+		fmt.Sprintf("taking %s of %s, in about %s", what, x.Arms.briefCaseName(caseIndex), phrase.About(takes)))
 }
 
 // namesCause reports whether the profiles so far show where the change of the first case comes from. More pairs find smaller
@@ -163,23 +169,24 @@ func (x *Engine) namesCause(base, head string) bool {
 	if err != nil || len(explanation.Cases) == 0 {
 		return false // the final explanation reports it
 	}
-	cause := explanation.Cases[0].Cause()
-	return cause != nil && (cause.Function != "" || cause.Call != "")
+	c := &explanation.Cases[0]
+	cause := c.Cause()
+	return c.SiteIsCause() || cause != nil && (cause.Function != "" || cause.Call != "")
 }
 
-// withoutServerProfile returns the run ids of the valid trials that have left no profile of their server.
-func withoutServerProfile(s *session.Session) (ids []string) {
+// withoutProfile returns the run ids of the valid trials that have left no file that matches the pattern.
+func withoutProfile(s *session.Session, pattern string) (ids []string) {
 	for _, d := range s.Done {
-		if _, err := os.Stat(filepath.Join(s.Stored.RunDir(d.Record.RunID), "broker"+cputime.Suffix)); d.Record.Valid && err != nil {
+		if files, _ := fs.Glob(os.DirFS(s.Stored.RunDir(d.Record.RunID)), pattern); d.Record.Valid && files == nil {
 			ids = append(ids, d.Record.RunID)
 		}
 	}
 	return ids
 }
 
-// profiledArms returns copies of the arms base and head that take CPU and wait profiles in the case.
-func (x *Engine) profiledArms(caseIndex int, base, head string) []*session.Arm {
-	profileFlags := append([]string{"--pprof", "cpu,block"}, x.longerTrialFlags(caseIndex)...)
+// profiledArms returns copies of the arms base and head that take these kinds of profile in the case.
+func (x *Engine) profiledArms(caseIndex int, base, head, kinds string) []*session.Arm {
+	profileFlags := append([]string{"--pprof", kinds}, x.longerTrialFlags(caseIndex)...)
 	caseCount := len(x.Arms[0].Grid.Cells)
 	var arms []*session.Arm
 	for _, a := range x.Arms {

@@ -14,6 +14,8 @@ import (
 // middle stays unsteady.
 type LengthWatch struct {
 	Sizing runsize.Sizing
+	// Holds may be nil. It can keep a run going that is sound and could end.
+	Holds func(elapsed time.Duration) bool
 
 	flow     measure.Flow
 	settleBy time.Duration // 0 until the run is large enough
@@ -33,7 +35,10 @@ func (w *LengthWatch) Over(reached runsize.RunProgress, delivered int64) bool {
 		w.settleBy = max(runsize.MinThroughputTime, reached.Elapsed+min(reached.Elapsed, longestExtension))
 	}
 	hopeless := w.Sizing.BacklogProblem(reached) != ""
-	return hopeless || w.Sizing.AtCap(reached) || reached.Elapsed >= w.settleBy || w.settled()
+	if hopeless || w.Sizing.AtCap(reached) {
+		return true
+	}
+	return (reached.Elapsed >= w.settleBy || w.settled()) && (w.Holds == nil || !w.Holds(reached.Elapsed))
 }
 
 // settled is stricter than the judge of the record, which samples other moments.

@@ -191,7 +191,7 @@ func (s *publishers) Mark(_ context.Context, startNs int64) error {
 	return nil
 }
 
-// Measure publishes the messages to measure, within the limits of Plan.MeasureLimits.
+// Measure publishes the messages to measure, within the limits of Plan.PublisherLimits.
 func (s *publishers) Measure(ctx context.Context) (*role.Published, error) {
 	if s.slicer != nil {
 		return s.run(ctx, stamped.PhaseMeasure, endless)
@@ -201,7 +201,7 @@ func (s *publishers) Measure(ctx context.Context) (*role.Published, error) {
 		s.finishProfile(ctx, err == nil)
 		return done, err
 	}
-	limits := s.plan.MeasureLimits()
+	limits := s.plan.PublisherLimits()
 	if limits.MaxMessages == 0 { // the phase ends by time, or when the trial has enough data
 		limits.MaxMessages = unlimited
 	}

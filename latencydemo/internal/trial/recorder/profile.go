@@ -8,16 +8,16 @@ import (
 	"felix/latencydemo/internal/trial/runplan"
 )
 
-// topFunctions returns the top functions of the server, or nil unless files has its CPU profile with samples.
+// topFunctions returns the top functions of the server, or nil unless files has its CPU profile.
 func topFunctions(files map[string][]byte) *runrecord.TopFunctions {
 	const listed = 5
 	var sums cputime.Report
-	profile, found := files[runplan.ProfileCPU.FileName(runplan.ProcessBroker)]
-	if !found || sums.Add(runplan.ProcessBroker, bytes.NewReader(profile)) != nil || sums.Processes[0].Total.Samples == 0 {
+	profile := files[runplan.ProfileCPU.FileName(runplan.ProcessBroker)]
+	if isCPU, _ := sums.Add(cputime.Source{}, bytes.NewReader(profile)); !isCPU { // the profiler has warned of a failure
 		return nil
 	}
 	server := sums.Processes[0]
-	top := &runrecord.TopFunctions{Samples: server.Total.Samples}
+	top := &runrecord.TopFunctions{Samples: server.Total.Samples, Functions: []runrecord.FunctionShare{}}
 	for _, f := range server.Top(listed) {
 		top.Functions = append(top.Functions, runrecord.FunctionShare{Name: f.Function, Share: f.Share})
 	}

@@ -2,6 +2,7 @@ package runplan
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"felix/internal/cli"
@@ -32,6 +33,7 @@ type Sizes struct {
 	ColdTime        time.Duration // for which the server is still cold; set by target.Resolve
 	WatchLatency    bool          // the runner ends the warm-up, once the publishers report Warm; set by Knowing
 	WatchWindows    bool          // likewise, and the publishers report their congestion windows until then
+	SharesProfile   bool          // its CPU profile is added to those of other trials, and need not be large itself
 
 	Climb *time.Duration // for which the server's rate has climbed in earlier warm-ups; nil = unknown
 }
@@ -112,6 +114,25 @@ func (p *Plan) MeasureLimits() PhaseLimits {
 			Duration:    runsize.AutoLatencyMeasureTime,
 			Extra:       runsize.AutoLatencyExtra(&p.Case, p.Sizes.MaxDeliveries),
 		}
+	}
+	return limits
+}
+
+// FillsProfile reports whether the measurement goes on until the server's CPU profile has enough samples. That takes an automatic
+// length, and a case that is the same experiment at any length.
+func (s *Spec) FillsProfile() bool {
+	c, z := &s.Case, &s.Sizes
+	automatic := z.Total == 0 && runsize.Duration(c, z.Duration) == 0 && c.Burst == 0 && z.Turn.Of == 0
+	steady := !workload.Has(c, workload.VaryingRate|workload.PlannedPileUp|workload.PlannedOutage|workload.TimedConnects) &&
+		!c.Overload && !c.LeavesUnread() && c.Stall.Until() == 0
+	return slices.Contains(s.Pprof, ProfileCPU) && !z.SharesProfile && automatic && steady
+}
+
+// PublisherLimits returns the MeasureLimits, or wider ones within which the runner ends a trial that FillsProfile.
+func (p *Plan) PublisherLimits() PhaseLimits {
+	limits := p.MeasureLimits()
+	if p.FillsProfile() && !limits.OpenEnded() {
+		return PhaseLimits{MinMessages: limits.MinMessages, Duration: runsize.MaxProfiledTime}
 	}
 	return limits
 }

@@ -44,7 +44,11 @@ func (p *Plan) Times() (t Times) {
 	connecting := ConnectTime(&p.Case)
 	t.Start = PhaseTime{Usual: StartTimeout / 2, Limit: p.StartLimit() + connecting}
 	t.Warmup, t.WarmupDrain = p.timesOf(p.warmupWork(), p.Sizes.WarmupTime > 0 || p.Sizes.Warmup < 0 && p.Case.Subjects == 0)
-	t.Measure, t.Drain = p.timesOf(p.measureWork(), p.Sizes.Duration > 0)
+	measuring := p.measureWork()
+	if p.FillsProfile() {
+		measuring.longest += runsize.MaxProfiledTime.Seconds()
+	}
+	t.Measure, t.Drain = p.timesOf(measuring, p.Sizes.Duration > 0)
 	if p.Traits.Stores || p.NearEndStores() {
 		t.FinalRead.Limit = max(t.Measure.Limit, t.Warmup.Limit) + seconds(graceSeconds*p.stretch())
 	}
@@ -54,7 +58,7 @@ func (p *Plan) Times() (t Times) {
 
 // LongestLoad returns the most time that the given lengths of warm-up and measurement can take. Unlike Times, it needs no Traits.
 func (p *Plan) LongestLoad() time.Duration {
-	limits := p.MeasureLimits()
+	limits := p.PublisherLimits()
 	measuring := cmp.Or(p.Sizes.Duration.Seconds(), limits.Duration.Seconds(), p.counting(limits.MaxMessages).longest)
 	warming := cmp.Or(p.Sizes.WarmupTime.Seconds(), p.counting(max(0, p.Sizes.Warmup)).longest)
 	return seconds(warming + max(measuring, p.counting(limits.MinMessages).usual) + p.Case.Fault.At.Seconds())

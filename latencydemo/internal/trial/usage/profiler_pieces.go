@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"runtime/pprof"
@@ -64,6 +65,31 @@ func startPieces(w io.Writer) (stop func() error, err error) {
 		close(stopped)
 		return <-result
 	}, nil
+}
+
+// PieceCounter counts the samples that a Felix broker has stored in Dir while it runs.
+type PieceCounter struct {
+	Dir string
+
+	read    int64 // bytes of the file
+	samples int64
+}
+
+// Samples returns the samples so far, and false if the broker takes no profile.
+func (c *PieceCounter) Samples() (n int64, growing bool) {
+	file, err := os.Open(filepath.Join(c.Dir, profilePieces.FileName(runplan.ProcessBroker)+PartSuffix))
+	if err != nil {
+		return c.samples, false
+	}
+	defer func() { _ = file.Close() }() // only read
+	from := c.read
+	for decoder := json.NewDecoder(io.NewSectionReader(file, from, math.MaxInt64-from)); ; {
+		var piece profilePiece
+		if decoder.Decode(&piece) != nil { // the next piece is not complete yet
+			return c.samples, true
+		}
+		c.read, c.samples = from+decoder.InputOffset(), c.samples+cputime.SamplesIn(piece.Data)
+	}
 }
 
 // JoinBrokerProfile replaces the pieces that a Felix broker has left in dir by its CPU profile. It returns nil if there are none.

@@ -29,7 +29,8 @@ type ServerProfiler struct {
 // sampler is a way to get a profile.
 type sampler interface {
 	begin() error
-	end() // stops sampling, and returns when the server may be stopped; works at any time and more than once
+	samples() (n int64, growing bool) // at least so many are taken since begin
+	end()                             // stops sampling, and returns when the server may be stopped; works at any time and more than once
 	profile() (*cputime.ServerProfile, cputime.Timeline, error)
 }
 
@@ -44,7 +45,7 @@ func NewServerProfiler(ctx context.Context, server role.Profiled, dir string, pl
 		if perf, err := startPerf(ctx, server, filepath.Join(dir, "cpu"), cpuEvents(planned)); err != nil {
 			p.err = err
 		} else {
-			p.sampler = perf
+			p.sampler, perf.frequency = perf, perfFrequency(planned)
 		}
 	default:
 		p.err = errors.New(server.WhyNot)
@@ -57,6 +58,14 @@ func (p *ServerProfiler) Mark() {
 	if p != nil && p.sampler != nil {
 		p.marked, p.err = true, p.sampler.begin()
 	}
+}
+
+// Samples returns how many samples the profile has at least, and false if it gets no more.
+func (p *ServerProfiler) Samples() (n int64, growing bool) {
+	if p == nil || !p.marked || p.err != nil {
+		return 0, false
+	}
+	return p.sampler.samples()
 }
 
 // End ends the profile. The server must still run.

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"felix/internal/machine/cputime"
@@ -31,6 +32,8 @@ type endpoint struct {
 	ended   chan struct{} // closed by end
 	endOnce sync.Once
 	asking  sync.WaitGroup
+	taken   atomic.Int64 // samples
+	failed  atomic.Bool
 
 	// The result, which is complete when asking is done.
 	parts []profilePiece
@@ -66,9 +69,11 @@ func (e *endpoint) begin() error {
 			part, err := e.fetch(u)
 			if err != nil {
 				e.err = fmt.Errorf("the pprof endpoint at %s%s: %w", u.Host, u.Path, err)
+				e.failed.Store(true)
 				return
 			}
 			e.parts = append(e.parts, profilePiece{cputime.Span{From: from, To: now()}, part})
+			e.taken.Add(cputime.SamplesIn(part))
 			select {
 			case <-e.ended:
 				return
@@ -78,6 +83,8 @@ func (e *endpoint) begin() error {
 	})
 	return nil
 }
+
+func (e *endpoint) samples() (n int64, growing bool) { return e.taken.Load(), !e.failed.Load() }
 
 // fetch returns one part.
 func (e *endpoint) fetch(u *url.URL) ([]byte, error) {

@@ -16,7 +16,9 @@ import (
 	"time"
 
 	"felix/internal/machine/cputime"
+	"felix/internal/machine/host"
 	"felix/internal/machine/subprocess"
+	"felix/internal/small/optional"
 	"felix/internal/small/secret"
 	"felix/latencydemo/internal/measure/clock"
 	"felix/latencydemo/internal/trial/role"
@@ -41,6 +43,11 @@ type perf struct {
 	early   bool         // perf had exited before end
 	sampled cputime.Span // from begin to end
 
+	// For an estimate of the samples.
+	frequency int
+	server    *host.Family
+	userNs    int64 // at begin
+
 	contained []int  // the processes in containers
 	codeRoot  string // has copies of their programs; "" if there are none
 }
@@ -57,7 +64,7 @@ func startPerf(ctx context.Context, server role.Profiled, prefix string, events 
 		return nil, errors.New("perf is not installed; install it (linux-perf, linux-tools)" + orEndpoint)
 	}
 	pids := server.PIDs // perf itself follows only what starts later
-	p := &perf{ctx: ctx, file: prefix + ".data" + PartSuffix, contained: containedOf(pids)}
+	p := &perf{ctx: ctx, file: prefix + ".data" + PartSuffix, contained: containedOf(pids), server: host.FamilyOf(pids...)}
 	if len(p.contained) > 0 {
 		p.codeRoot = prefix + ".code" + PartSuffix
 		if err := copyCode(slices.Concat(p.contained, pids), p.codeRoot); err != nil {
@@ -161,7 +168,21 @@ func perfError(output string) error {
 	return errors.New("perf failed without a message")
 }
 
+// samples estimates from the server's time outside the kernel, which perf may see without privileges. The kernel divides the CPU
+// time by its ticks, so there is a margin.
+func (p *perf) samples() (n int64, growing bool) {
+	const margin = 0.8
+	used, err := p.server.Usage()
+	if err != nil || used.UserNs == nil {
+		return 0, false
+	}
+	return int64(margin * time.Duration(*used.UserNs-p.userNs).Seconds() * float64(p.frequency)), true
+}
+
 func (p *perf) begin() error {
+	if used, err := p.server.Usage(); err == nil { // otherwise samples fails too
+		p.userNs = optional.OrZero(used.UserNs)
+	}
 	p.sampled.From = clock.New().Now()
 	return p.command("enable")
 }

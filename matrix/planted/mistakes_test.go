@@ -22,7 +22,7 @@ var felixMistakes = []mistake{
 	// A line for the debug log is formatted for each message, although that log is off.
 	{"debug-line", serverCPU, "--payload 64 --batch 64 --rate max"},
 	// Small messages that wait for a subscriber are no longer joined into one write.
-	{"no-joining", serverCPU, "--payload 64 --fanout 4 --acks none --rate max"},
+	{"no-joining", serverCPU, "--payload 32 --fanout 50 --batch 2 --acks none --rate max"},
 	// The buffer of a large frame grows by a constant, and is copied at each step.
 	{"regrow", serverCPU, "--payload 4MiB --rate 10"},
 	// Each subscription gets its whole write buffer at once.

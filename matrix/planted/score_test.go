@@ -83,7 +83,9 @@ func (p *plantation) score(rows []mistakeRow) {
 			program, flags := m.bench(p)
 			g := p.gate(m.name, append(flags, "--bin", p.file(program), "--head-set", "env."+mistakeVariable+"="+m.name, "--no-explain")...)
 			fmt.Printf("%-20s %s\n", m, g)
-			if g.Outcome == verdict.Fail {
+			if slices.ContainsFunc(g.Faults, func(f verdict.Fault) bool { return len(f.Causes) > 0 }) {
+				p.Errorf("a mistake must not cause a fault, such as a hang, which any gate would find: %s", g.session)
+			} else if g.Outcome == verdict.Fail {
 				found = append(found, m.name)
 			} else if !m.scored {
 				p.Errorf("the gate must fail: %s", g.session)

@@ -11,7 +11,9 @@ var blindMistake = os.Getenv("PLANTED_MISTAKE")
 func (w *worker) mistakeAfterWrite() {
 	if blindMistake == "stop-and-wait" {
 		for _, f := range w.group {
-			_ = f.first.Wait(w.publisher.unaborted) // the caller of Publish gets the outcome
+			if !f.streamCheck { // which has no Ack
+				_ = f.first.Wait(w.publisher.unaborted) // the caller of Publish gets the outcome
+			}
 		}
 	}
 }

@@ -130,3 +130,33 @@ func TestSoundConnectionsAreKept(t *testing.T) {
 		})
 	}
 }
+
+// In a busy process, a knock can leave late. That must not cost the connection.
+func TestLateKnockIsNoBlock(t *testing.T) {
+	for name, tt := range map[string]struct {
+		answered, late int // knocks
+		want           bool
+	}{
+		"nothing has left":         {0, 2, true},
+		"the last knock is late":   {1, 1, false},
+		"heard before it was busy": {1, 2, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onSite(t, func(c *Config) { c.Reconnect = &Reconnect{} }, func(t *testing.T, s *site) {
+				pass(time.Second)
+				e := listenTo(s.client.link.sentinel.Load().quicConn)
+				for range tt.answered {
+					e.knock()
+					pass(watchPeriod)
+				}
+				for range tt.late {
+					e.noteKnock()
+				}
+				e.stranded = true
+				if diff := cmp.Diff(tt.want, e.blocked()); diff != "" {
+					t.Errorf("blocked() (-want +got):\n%s", diff)
+				}
+			})
+		})
+	}
+}

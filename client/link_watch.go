@@ -32,7 +32,8 @@ const (
 	pingPhases = 6
 	// pingsPerRound says how often all connections are called, to find one that is stuck by itself.
 	pingsPerRound = 4
-	// watchPeriod is the time between two pings during an outage.
+	// watchPeriod is the time between two pings or knocks during an outage. It is short, because the broker's queue for a
+	// subscriber may be overflowing.
 	watchPeriod = 200 * time.Millisecond
 	// leastAnswerTime is how long an answer may take, apart from its round trips.
 	leastAnswerTime = 80 * time.Millisecond
@@ -42,7 +43,7 @@ const (
 	maxUnsent = 2
 	// dialPatience is how long a dial runs alone. By then it repeats its packets too seldom, but it may just be slow.
 	dialPatience = 2200 * time.Millisecond
-	// callPeriod is the time between two knocks on a silent sentinel, which a restarted broker answers with a reset.
+	// callPeriod is the time for the answer to a first knock on a silent sentinel. That of a restarted broker is a reset.
 	callPeriod = 600 * time.Millisecond
 	// silentDialPeriod is the least time before each dial while the sentinel is only silent. Such a dial finds a broker whose
 	// resets do not count. It must be rare, or a broker that is slow for a moment drowns in the handshakes of all its clients.
@@ -172,7 +173,7 @@ func (l *link) scout(ctx context.Context) (*authStream, error) {
 	ticker := time.NewTicker(leastAnswerTime)
 	defer ticker.Stop()
 	farewell := time.After(l.timeToFarewell())
-	calls := time.NewTicker(callPeriod)
+	calls := time.NewTicker(watchPeriod)
 	defer calls.Stop()
 	sentinelEnded := sentinel.conn.Context().Done() // nil once that is known
 	holdOff := func() <-chan time.Time {
@@ -276,7 +277,7 @@ func (l *link) callRoll(ctx context.Context, unsent int, stuck bool) bool {
 		if witness < 0 || ctx.Err() != nil {
 			return false
 		}
-		giveUp(waiting, func(e *ear) bool { return e.waits() && (n >= maxUnanswered || n >= unsent && e.mute() && e.stranded) })
+		giveUp(waiting, func(e *ear) bool { return e.waits() && (n >= maxUnanswered || n >= unsent && e.blocked()) })
 		fresh := listenTo(called[witness].conn)
 		if waiting = slices.DeleteFunc(waiting, func(e *ear) bool { return !e.waits() }); len(waiting) == 0 {
 			return true
@@ -332,11 +333,14 @@ type ear struct {
 	answered atomic.Bool
 	witness  bool // it is called only to show that the broker is still there
 
-	sent            uint64 // packets before the last knock
-	moved, stranded bool   // whether a move at the last call has succeeded or failed
+	sent            [2]uint64 // packets before each of the last two knocks
+	moved, stranded bool      // whether a move at the last call has succeeded or failed
 }
 
-func listenTo(conn *transport.Conn) *ear { return &ear{conn: conn, before: conn.ConnectionStats()} }
+func listenTo(conn *transport.Conn) *ear {
+	now := conn.ConnectionStats()
+	return &ear{conn: conn, before: now, sent: [2]uint64{now.PacketsSent, now.PacketsSent}}
+}
 
 // call resets a new stream, upon which the broker ends its half. Unlike an ack, that needs room in its congestion window.
 func (e *ear) call() {
@@ -359,12 +363,18 @@ func (e *ear) waits() bool {
 }
 
 func (e *ear) knock() {
-	e.sent = e.conn.ConnectionStats().PacketsSent
+	e.noteKnock()
 	e.conn.Knock()
 }
 
-// mute reports whether not even the last knock has left, as when the congestion window is full.
-func (e *ear) mute() bool { return e.conn.ConnectionStats().PacketsSent == e.sent }
+func (e *ear) noteKnock() { e.sent = [2]uint64{e.sent[1], e.conn.ConnectionStats().PacketsSent} }
+
+// mute reports whether not even the last two knocks have left, as when the congestion window is full. In a busy process, one
+// may just be late.
+func (e *ear) mute() bool { return e.conn.ConnectionStats().PacketsSent == e.sent[0] }
+
+// blocked reports whether the connection can neither send nor move. One that has been heard may only be waiting for a CPU.
+func (e *ear) blocked() bool { return e.stranded && e.mute() && !e.heard() }
 
 func hasEnded(conn *transport.Conn) bool { return conn.Context().Err() != nil }
 

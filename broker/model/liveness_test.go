@@ -111,13 +111,14 @@ var troubles = []struct {
 	{"a stop during a cut", true, (*broadcast).stopDuringCut},
 	{"a stop during a cut that not all mend", false, (*broadcast).stopDuringCut},
 	{"a stop that a cut outlasts", false, func(b *broadcast) {
-		b.setUnplugged(true)
+		b.router.isolate(subscribers)
 		time.Sleep(2 * time.Second)
 		if b.stopBroker(); !b.gaveUp {
 			b.t.Error("Shutdown says that everything has arrived")
 		}
 	}},
 	{"another call's token is refused during a replay", true, (*broadcast).replayWithStaleToken},
+	{"a long cut of the subscribers", true, (*broadcast).resumeAtOnce},
 }
 
 // A broadcast is a steady publisher and some subscribers, with the default settings and room for all messages.
@@ -282,17 +283,28 @@ func (b *broadcast) cut(length time.Duration) {
 }
 
 func (b *broadcast) cutSubscribers(length time.Duration) {
-	b.setUnplugged(true)
+	b.router.isolate(subscribers)
 	time.Sleep(length)
-	b.setUnplugged(false)
+	b.router.isolate("")
 }
 
-func (b *broadcast) setUnplugged(unplugged bool) {
-	b.router.mu.Lock()
-	defer b.router.mu.Unlock()
-	for i := range b.router.sockets {
-		if s := &b.router.sockets[i]; s.owner == subscribers {
-			s.unplugged = unplugged
+// resumeAtOnce is stricter than backWithin, because once a cut has filled a subscriber's queue, each further moment loses messages.
+func (b *broadcast) resumeAtOnce() {
+	b.cutSubscribers(b.seconds(12, 19))
+	roundTrip := 4 * b.path.delay
+	limit := 400*time.Millisecond + 6*roundTrip
+	b.mu.Lock()
+	had := make([]int, len(b.viewers))
+	for i, r := range b.viewers {
+		had[i] = len(r.got)
+	}
+	b.mu.Unlock()
+	time.Sleep(limit)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for i, r := range b.viewers {
+		if len(r.got) == had[i] {
+			b.t.Errorf("subscriber %d has got nothing in %v", i, limit)
 		}
 	}
 }

@@ -13,10 +13,11 @@ type router struct {
 	simnet.PerfectRouter
 	cut atomic.Bool
 
-	mu      sync.Mutex
-	sockets []socket // of the clients; the port is the index plus 1
-	frozen  bool
-	unread  []simnet.Packet // the socket buffer of the frozen broker
+	mu       sync.Mutex
+	sockets  []socket // of the clients; the port is the index plus 1
+	isolated string   // an owner
+	frozen   bool
+	unread   []simnet.Packet // the socket buffer of the frozen broker
 }
 
 type socket struct {
@@ -40,14 +41,21 @@ func (r *router) SendPacket(p simnet.Packet) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch {
-	case r.cut.Load() || r.sockets[clientAddr.Port-1].unplugged:
+	switch s := r.sockets[clientAddr.Port-1]; {
+	case r.cut.Load() || s.unplugged || r.isolated != "" && s.owner == r.isolated:
 	case !r.frozen:
 		return r.PerfectRouter.SendPacket(p)
 	case toBroker && len(r.unread) < socketBuffer:
 		r.unread = append(r.unread, p)
 	}
 	return nil
+}
+
+// isolate cuts off all sockets of an owner, also those that it opens meanwhile. The next call ends that.
+func (r *router) isolate(owner string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.isolated = owner
 }
 
 // unplug cuts off for good the sockets that an owner has now, as when a NAT forgets them.

@@ -24,7 +24,7 @@ func TestFirstInvestigation(t *testing.T) {
 	if !chosen(t, "first investigation") {
 		racetest.Elsewhere(t, "measures for some minutes: run scripts/task explain:planted")
 	}
-	dir := clone(t)
+	dir, path := clone(t), "PATH="+newPlantation(t).dir+":"+os.Getenv("PATH")
 	page, err := os.ReadFile(filepath.Join(dir, "docs/reference/diagnosing.md"))
 	if err != nil {
 		t.Fatal(err)
@@ -33,7 +33,7 @@ func TestFirstInvestigation(t *testing.T) {
 		t.Helper()
 		cmd := exec.CommandContext(t.Context(), "bash", "-euo", "pipefail", "-c", script)
 		cmd.Dir = dir
-		cmd.Env = append(os.Environ(), "TMPDIR="+t.TempDir(), racetest.OwnLock(t.TempDir()))
+		cmd.Env = append(os.Environ(), path, "TMPDIR="+t.TempDir(), racetest.OwnLock(t.TempDir()))
 		out, _ := cmd.CombinedOutput() // a gate that fails has exit code 1
 		t.Logf("%s%s", script, out)
 		for _, w := range want {
@@ -50,7 +50,7 @@ func TestFirstInvestigation(t *testing.T) {
 		t.Fatalf("%d blocks of commands on the page, want 3: plant, compare, repair", len(blocks))
 	}
 	run(blocks[0][1])
-	out := run(blocks[1][1], `(?m)^FAIL`, `(?m)^where +broker ingress takes`, `(?m)^code +felix/broker\.checksum \(broker/checksum\.go:\d+\)`)
+	out := run(blocks[1][1], `(?m)^FAIL.*\ncause (?:.*\n )*.*broker\.checksum\s+\(broker/checksum\.go:\d+\)`, `(?m)^where +broker ingress takes`)
 	next := nextStep.FindStringSubmatch(out)
 	if next == nil {
 		t.Fatal("no next command")

@@ -72,7 +72,7 @@ type watchdog struct {
 type stall struct {
 	length  time.Duration // a sum of intervals, so that a pause of this process is not held against the peer
 	refuted int           // looks at which acks have shown that the full packets are lost
-	excused bool          // the last look has shown neither that nor progress
+	doubted int           // looks that have shown neither that nor progress
 	// A sender whose congestion window is full of lost packets gets no ack. It only hears the peer's keep-alives.
 	heard, retried bool // the peer was heard, and full packets were sent after that
 	ignored        int  // how often the peer was then heard again
@@ -94,6 +94,8 @@ const (
 	chatter = 3
 	// minRefuted is more than the end of a cut brings, and minIgnored more than a second cut or one lost ack does.
 	minRefuted, minIgnored = 4, 2
+	// A stall outlasts freeDoubts doubtful looks, and one more for each doubtWeight that refute.
+	freeDoubts, doubtWeight = 2, 3
 	// minRoundTrips is how many tries the data gets on a path so long that the timeout would allow fewer.
 	minRoundTrips = 10
 	// timeoutsWithoutAck make the default idle timeout, after which a peer that does not hear us at all has fallen silent.
@@ -126,7 +128,8 @@ func (w *watchdog) untilNextLook(now time.Time) time.Duration {
 func (w *watchdog) look(now quic.ConnectionStats) (stuck bool) {
 	before, interval, s := w.last, w.interval(), &w.stall
 	sent, received := now.BytesSent-before.BytesSent, int64(now.PacketsReceived-before.PacketsReceived)
-	tries := beyondAcks(sent, now.PacketsSent-before.PacketsSent) >= fullPayload
+	packets := now.PacketsSent - before.PacketsSent
+	tries := beyondAcks(sent, packets) >= fullPayload
 	was, is := pulseOf(before), pulseOf(now)
 	if !tries && !w.tried { // no ack is due, so a mere packet is none
 		was.packets, is.packets = 0, 0
@@ -137,10 +140,12 @@ func (w *watchdog) look(now quic.ConnectionStats) (stuck bool) {
 	// A packet that a probe timeout repeats does not count as lost, so the losses are also held against the acks.
 	lost, lostBytes := int64(now.PacketsLost-before.PacketsLost), int64(now.BytesLost-before.BytesLost)
 	mostly := 3*lostBytes > int64(sent) || 3*lost > 2*(received-chatter) && sent < probeBytes
-	losesFull := lost > 0 && lostBytes >= lost*fullPayload
+	// A black hole takes the largest packets. If none was smaller than the lost ones, an ack shows that the loss is random.
+	losesFull := lost > 0 && lostBytes >= lost*fullPayload && lostBytes*int64(packets) > int64(sent)*lost
 	refuted := losesFull && mostly
-	// Keep-alives can outnumber a few losses, but not twice in a row.
-	if s.excused = losesFull && !mostly && received <= 2*chatter && s.refuted > 0 && !s.excused; s.excused {
+	// Keep-alives and the answer to a ping can outnumber a few losses now and then, but not as often as the acks of data do.
+	if losesFull && !mostly && received <= 3*chatter && s.length > 0 && s.doubted < freeDoubts+s.refuted/doubtWeight {
+		s.doubted++
 		s.length += interval
 		return false
 	}

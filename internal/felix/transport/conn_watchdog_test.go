@@ -16,6 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/quic-go/quic-go"
 )
 
@@ -240,6 +241,34 @@ func TestWatchdogOfAQuietConnection(t *testing.T) {
 				t.Errorf("%d bytes: the connection has ended by %v, want the black hole", size, err)
 			}
 		})
+	}
+}
+
+// Before each look, seven full packets are sent and one is lost. The answer to a ping comes in three to eight packets.
+func TestWatchdogTellsWhatWasAcked(t *testing.T) {
+	for name, tt := range map[string]struct {
+		small    uint64   // packets that are sent besides
+		received []uint64 // at each look, in a cycle
+		want     bool
+	}{
+		"joined answers to pings": {2, []uint64{3}, true},
+		"some split answers":      {2, []uint64{3, 3, 3, 3, 3, 3, 3, 3, 5, 8}, true},
+		"a few acks of data":      {2, []uint64{3, 6, 6}, false},
+		"many acks of data":       {2, []uint64{3, 3, 20}, false},
+		"only data to ack":        {0, []uint64{3}, false},
+	} {
+		w, stuck := watchdog{timeout: defaultProgressTimeout}, false
+		now := quic.ConnectionStats{MeanDeviation: time.Millisecond}
+		for look := range 2 * looksWhileStalled {
+			now.PacketsSent, now.BytesSent = now.PacketsSent+7+tt.small, now.BytesSent+7*simMTU+50*tt.small
+			now.PacketsLost, now.BytesLost = now.PacketsLost+1, now.BytesLost+simMTU
+			now.PacketsReceived += tt.received[look%len(tt.received)]
+			now.LatestRTT++
+			stuck = w.look(now) || stuck
+		}
+		if diff := cmp.Diff(tt.want, stuck); diff != "" {
+			t.Errorf("%s: stuck (-want +got):\n%s", name, diff)
+		}
 	}
 }
 

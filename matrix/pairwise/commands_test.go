@@ -57,7 +57,7 @@ var (
 			name: "ab", words: "matrix ab", flags: ofMatrix.with(flags{"head-set": "env.SIDE=head", "looks": "8", "no-explain": "true"}),
 			codes: []int{1, 3}, result: hasVerdict, readers: append([]string{"analysis explain s"}, ofAny...),
 		},
-		{name: "canary", words: "matrix aa", flags: ofMatrix.with(flags{"canary": "20%", "budget": "1ns"}), codes: []int{2}}, // only the first pair
+		{name: "canary", words: "matrix aa", flags: ofMatrix.with(flags{"canary": "20%", "looks": "8"}), codes: []int{1, 3}},
 		{name: "rank", words: "matrix rank a=jetstream b=jetstream", flags: ofMatrix.with(flags{"system": "", "trials": "6"}), readers: ofAny},
 	}
 )

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -153,7 +154,10 @@ func TestComparisonKeepsTheFloodOfTheFlags(t *testing.T) {
 	} {
 		b.want(0, `fanout=1 load=`+load, strings.Fields("ab --payload 4096 --batch 64 --dry-run "+sides)...)
 	}
-	b.want(0, `warning    procs could not matter`, "ab", "--head-set", "procs=1", "--dry-run")
+	plan := b.want(0, `procs=1`, "ab", "--head-set", "procs=1", "--dry-run")
+	if pinned := runtime.GOOS == "linux"; strings.Contains(plan, "warning    procs could not matter") != pinned {
+		t.Errorf("want a warning only if the server is bound to one CPU (%v):\n%s", pinned, plan)
+	}
 }
 
 // A grid is checked against the server that it measures, and not against Felix first.

@@ -233,7 +233,7 @@ func copyExperimentFile(fromDir, toDir string) error {
 	if err != nil {
 		return err
 	}
-	if x, err := gate.ReadExperiment(fromDir); err == nil && x.HasSecrets() { // an older matrix has stored them
+	if x, err := gate.ReadExperiment(fromDir); err == nil { // an older matrix has left secrets in the file
 		return x.Write(toDir)
 	}
 	return os.WriteFile(filepath.Join(toDir, store.ExperimentFile), data, 0o644)

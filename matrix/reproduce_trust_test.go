@@ -32,9 +32,16 @@ func changedClaim(t *testing.T, change func(*claim.Claim)) string {
 func TestReproduceAsksBeforeItRunsAnything(t *testing.T) {
 	t.Parallel()
 	file := changedClaim(t, func(c *claim.Claim) {
-		c.Base.Case = workload.Case{Rate: 100, Fault: workload.Fault{At: time.Second, Run: "echo hi"}}
+		c.Base.Case = workload.Case{Rate: 100, Fault: workload.Fault{At: time.Second, Run: "COMMAND"}}
 		c.Head.Env = map[string]string{"GOGC": "50"}
 	})
+	text, err := os.ReadFile(file)
+	if err == nil { // a stranger's claim may spell its command out
+		err = os.WriteFile(file, []byte(strings.Replace(string(text), "COMMAND", "echo hi", 1)), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 	for args, want := range map[string]int{"": 2, "--dry-run": 0} {
 		b := newBench(t, "FAKE_AB=none")
 		dir := filepath.Join(b.dir, "s")
@@ -43,6 +50,21 @@ func TestReproduceAsksBeforeItRunsAnything(t *testing.T) {
 			t.Errorf("%q: exit code %d, want %d and no session:\n%s", args, code, want, stderr)
 		}
 		wantMatch(t, stderr, `would +set the variable "GOGC=50"\nwould +run the command "echo hi"\n`)
+	}
+}
+
+// A command that the user gives needs no trust. One that is only the name of a program comes from the claim, and does.
+func TestReproduceTrustsTheUsersCommand(t *testing.T) {
+	t.Parallel()
+	for command, wantDemand := range map[string]bool{"echo hi": false, "./restart": true} {
+		file := changedClaim(t, func(c *claim.Claim) {
+			c.Base.Case = workload.Case{Rate: 100, Fault: workload.Fault{At: time.Second, Run: command}}
+		})
+		b := newBench(t, "FAKE_AB=none")
+		code, _, stderr := b.call("reproduce", file, "--build", executable(t), "--dry-run", "--fault", "at=1s,run="+command)
+		if code != 0 || strings.Contains(stderr, "run the command") != wantDemand {
+			t.Errorf("%s: exit code %d, want 0, and a demand: %v\n%s", command, code, wantDemand, stderr)
+		}
 	}
 }
 

@@ -340,7 +340,7 @@ func TestRunLaunch(t *testing.T) {
 	if code, _, stderr := b.run("--grid", grid, "--session-dir", dir, "--bin", executable(t), "--launch", "sh "+launcher); code != cmd.ExitOK {
 		t.Fatalf("exit code %d\n%s", code, stderr)
 	}
-	if code, _, stderr := b.run("--resume", "--session-dir", dir, "--trials", "2"); code != cmd.ExitOK {
+	if code, _, stderr := b.run("--resume", "--session-dir", dir, "--trials", "2", "--launch", "sh "+launcher); code != cmd.ExitOK {
 		t.Fatalf("resumed: exit code %d\n%s", code, stderr)
 	}
 	records, _ := b.records(dir)
@@ -379,7 +379,7 @@ func TestRunLaunchWithSecret(t *testing.T) {
 		args []string
 	}{
 		{0, "1 of 1 trials recorded", []string{"--grid", b.grid(1, 64), "--bin", executable(t), "--launch", launch}},
-		{2, "--launch 'env DB_PASS=***'", []string{"--resume", "--trials", "2"}},
+		{2, "--launch 'env ***d63e6b3cc583'", []string{"--resume", "--trials", "2"}},
 		{0, "2 of 2 trials recorded", []string{"--resume", "--trials", "2", "--launch", launch}},
 	} {
 		code, stdout, stderr := b.run(append(tt.args, "--session-dir", dir)...)

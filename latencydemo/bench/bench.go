@@ -126,6 +126,8 @@ func run(stop cli.Stops, args []string, stdout, stderr io.Writer) int {
 	case o.Version:
 		options.PrintVersion(stdout, stderr, o.JSONToStdout())
 		return exit.Valid
+	case !o.DryRun && o.Workload.CheckCommands() != nil:
+		return exit.Fail(stderr, &cli.UsageError{Err: o.Workload.CheckCommands(), Hint: workload.CommandHint})
 	case o.SearchesCapacity() && !o.DryRun && !o.Check && !o.HoldServer:
 		return capacity.RunWorkload(stop, o, stdout, stderr)
 	default:

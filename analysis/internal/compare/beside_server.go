@@ -12,6 +12,7 @@ import (
 	"felix/internal/record/store"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
+	"felix/internal/small/secret"
 )
 
 // Server is what an arm has measured: a build with its settings.
@@ -36,9 +37,10 @@ type Build struct {
 func buildOf(s *store.Session, x *gate.Experiment, arm int, c *bycase.MeasuredCase) Build {
 	a := &x.Arms[arm]
 	target := optional.OrZero(a.Target)
-	b := Build{serve: a.Serve, setup: target.Setup, address: target.Broker}
+	b := Build{serve: a.Serve, setup: secret.Seal(target.Setup), address: target.Broker}
 	commit := store.Revision{Commit: optional.OrZero(a.Build.Commit)}.Short()
 	switch isFelix := c.Case.System == workload.SystemFelix && a.Serve == "" && !target.Running(); {
+	case secret.HidesSetting(a.Serve):
 	case a.ServeDir != "": // built from a commit of another repository
 		b.name = commit
 	case isFelix:

@@ -13,6 +13,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/store"
 	"felix/internal/small/optional"
+	"felix/internal/small/secret"
 )
 
 // Sameness says that the sides are the same program with the same settings, or returns "" if that is not known.
@@ -52,7 +53,8 @@ func sameServer(c *bycase.MeasuredCase, a, b *store.Session) bool {
 	// Without a command that builds it, a server need not stem from the files beside it.
 	target := targetOf(a)
 	sameFiles := a.Server != nil && b.Server != nil && len(a.Server.Trees) > 0 && slices.Equal(a.Server.Trees, b.Server.Trees)
-	return sameFiles && target.Build != "" && reflect.DeepEqual(target, targetOf(b))
+	isWhole := !secret.HidesSetting(target.Serve + " " + target.Build)
+	return sameFiles && target.Build != "" && isWhole && reflect.DeepEqual(target, targetOf(b))
 }
 
 // socket is what the settings of a role's sockets have come to on the machine.
@@ -85,5 +87,6 @@ func targetOf(s *store.Session) (t deployment.Target) {
 	if text, err := os.ReadFile(filepath.Join(s.Dir, store.TargetFile)); err != nil || json.Unmarshal(text, &t) != nil {
 		return deployment.Target{}
 	}
+	t.Setup = secret.Seal(t.Setup)
 	return t
 }

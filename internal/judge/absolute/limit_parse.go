@@ -11,6 +11,7 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/small/enum"
 	"felix/internal/small/quantity"
+	"felix/internal/small/secret"
 )
 
 // MetricsNamed returns the metric with the given name, or those with that label, in any letter case. Only "delivered" names
@@ -38,7 +39,7 @@ var limitSyntax = regexp.MustCompile(`^([^ <>=]+(?i: growth)?) ?([<>=])=? ?(.+?)
 
 // ParseLimit parses a limit as gates and --limit write it.
 func ParseLimit(text string) (Limit, error) {
-	text = strings.Join(strings.Fields(text), " ")
+	text = secret.Key(strings.Join(strings.Fields(text), " "))
 	parts := limitSyntax.FindStringSubmatch(text)
 	if parts == nil {
 		return Limit{}, errors.New("want a metric, < or >, and a value, as in p99 < 5ms or p99 < 5ms at fanout=10")

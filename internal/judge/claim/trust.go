@@ -46,22 +46,22 @@ func (s *Side) Variables() (env []string) {
 	return env
 }
 
-// Demands lists what measuring the claim would do beyond sending a load, such as `run the command "./restart"`.
-func (c *Claim) Demands() []string {
-	demands := c.Head.demands()
+// Demands lists what measuring the claim would do beyond sending a load, such as `run the command "./restart"`. It leaves
+// out the sealed commands for which isOwn is true, because the reader has typed them.
+func (c *Claim) Demands(isOwn func(sealed string) bool) []string {
+	demands := c.Head.demands(isOwn)
 	if c.Base != nil {
-		demands = append(demands, c.Base.demands()...)
+		demands = append(demands, c.Base.demands(isOwn)...)
 	}
 	return phrase.Distinct(demands)
 }
 
-func (s *Side) demands() (all []string) {
+func (s *Side) demands(isOwn func(sealed string) bool) (all []string) {
 	add := func(what, text string) { all = append(all, fmt.Sprintf("%s %q", what, text)) }
-	if command := s.Case.Setup; command != "" {
-		add("run the command", command.String())
-	}
-	if command := s.Case.Fault.Run; command != "" {
-		add("run the command", command)
+	for _, command := range []string{string(s.Case.Setup), s.Case.Fault.Run} {
+		if command != "" && !(secret.IsSealed(command) && isOwn(command)) {
+			add("run the command", secret.Reveal(command))
+		}
 	}
 	for _, variable := range s.Variables() {
 		add("set the variable", variable)

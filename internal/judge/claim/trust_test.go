@@ -35,7 +35,7 @@ func TestDemands(t *testing.T) {
 		`run the command "echo \"hi\""`,
 		`read and send the file "/home/me/notes"`,
 	}
-	if diff := cmp.Diff(want, c.Demands()); diff != "" {
+	if diff := cmp.Diff(want, c.Demands(func(string) bool { return false })); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -51,8 +51,9 @@ func TestOwnClaimsDemandNothing(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if n++; len(c.Demands()) > 0 {
-			t.Errorf("%s demands %q", file, c.Demands())
+		n++
+		if demands := c.Demands(func(string) bool { return false }); len(demands) > 0 {
+			t.Errorf("%s demands %q", file, demands)
 		}
 	}
 	if n == 0 {

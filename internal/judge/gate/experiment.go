@@ -175,13 +175,6 @@ func (a *Arm) MaskedSet() []string {
 	return masked
 }
 
-// HasSecrets reports whether Write would mask anything.
-func (x *Experiment) HasSecrets() bool {
-	return slices.ContainsFunc(x.Arms, func(a Arm) bool {
-		return secret.Command(a.Serve) != a.Serve || !slices.Equal(a.MaskedSet(), a.Set)
-	})
-}
-
 // Write sets Schema, and writes the experiment to ab.json in the session's directory. The file holds no secrets.
 func (x *Experiment) Write(dir string) error {
 	x.Schema = Schema
@@ -190,6 +183,9 @@ func (x *Experiment) Write(dir string) error {
 	for i := range stored.Arms {
 		a := &stored.Arms[i]
 		a.Set, a.Serve = a.MaskedSet(), secret.Command(a.Serve)
+		if a.Target != nil {
+			a.Target = new(a.Target.WithoutSecrets())
+		}
 	}
 	text, err := json.MarshalIndent(&stored, "", "  ")
 	if err == nil {
@@ -218,6 +214,8 @@ func ReadExperiment(dir string) (*Experiment, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
+	x.Spec.SealCommands()
+	x.Ablated, x.RepeatArgs = secret.Key(x.Ablated), secret.Args(x.RepeatArgs)
 	x.ResumeCommand = phrase.Shell("matrix", cmp.Or(x.Kind, KindAB), "--resume", dir)
 	return &x, nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"felix/internal/judge/gate"
 	"felix/internal/judge/verdict"
+	"felix/internal/plan/deployment"
 )
 
 var now = time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
@@ -43,15 +44,38 @@ func TestExperimentIsReadBack(t *testing.T) {
 }
 
 func TestExperimentIsWrittenWithoutSecrets(t *testing.T) {
-	for _, arm := range []gate.Arm{{Name: "head", Serve: "./server --pass s3cret"}, {Name: "head", Set: []string{"env.DB_PASS=s3cret"}}} {
+	for _, arm := range []gate.Arm{
+		{Name: "head", Serve: "./server --pass s3cret"}, {Name: "head", Set: []string{"env.DB_PASS=s3cret", "setup=./load -a s3cret"}},
+		{Name: "head", Target: &deployment.Target{Serve: "KEY=s3cret ./server", Setup: "./load -a s3cret"}},
+	} {
 		dir := t.TempDir()
 		x := &gate.Experiment{Arms: []gate.Arm{{Name: "base"}, arm}}
 		if err := x.Write(dir); err != nil {
 			t.Fatal(err)
 		}
-		stored, err := gate.ReadExperiment(dir)
-		if err != nil || stored.HasSecrets() || !x.HasSecrets() {
-			t.Errorf("%+v is stored as %+v, %v", x.Arms, stored, err)
+		stored, err := os.ReadFile(filepath.Join(dir, "ab.json"))
+		if err != nil || strings.Contains(string(stored), "s3cret") || !cmp.Equal(x.Arms[1], arm) {
+			t.Errorf("%+v is stored as %s, %v", x.Arms, stored, err)
 		}
+	}
+}
+
+// A gate file that spells out the command of a case still names that case, and its session does not get the command.
+func TestGateFileWithCommands(t *testing.T) {
+	const text = `guards: [p50 at KEY]
+limits: [p99 < 5ms at KEY]
+allow_missing: [KEY]
+noise_floor: {"KEY: p50_ns": 0.02}
+waivers: [{metric: p50_ns, cell: KEY, ceiling: 0.5, reason: a test, expiry: 2027-01-31}]
+`
+	parse := func(key string) verdict.Spec {
+		f, err := gate.ParseFile("gate.yml", []byte(strings.ReplaceAll(text, "KEY", key)), time.Date(2027, 1, 8, 0, 0, 0, 0, time.UTC))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return f.Spec
+	}
+	if diff := cmp.Diff(parse("setup=./load·***04dd57c2c5e1"), parse("setup=./load·-a·s3cret")); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }

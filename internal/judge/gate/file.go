@@ -118,6 +118,7 @@ func parse(root *yaml.Node, now time.Time) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+	spec.SealCommands()
 	return &File{
 		Why:       strings.Join(strings.Fields(f.Why), " "), // on one line
 		Grids:     f.Grids,
@@ -356,5 +357,5 @@ func parseNoiseFloor(text []byte) (verdict.NoiseFloor, error) {
 	if _, err := spec.Resolve(); err != nil {
 		return nil, err
 	}
-	return spec.NoiseFloor, nil
+	return spec.NoiseFloor.Sealed(), nil
 }

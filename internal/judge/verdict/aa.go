@@ -2,12 +2,15 @@ package verdict
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
+	"strings"
 
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/secret"
 )
 
 // AAResult is the result of an A/A run, which checks the regression gate itself. Base and head are
@@ -204,6 +207,24 @@ type NoiseFloor map[string]float64
 
 // CaseMetric returns the name of a metric in a case, for messages and as a key.
 func CaseMetric(caseName string, m runrecord.Metric) string { return caseName + ": " + string(m) }
+
+// sealCaseMetric is secret.Key for the name of a case, which a metric may follow.
+func sealCaseMetric(name string) string {
+	if at := strings.LastIndex(name, ": "); at >= 0 {
+		return secret.Key(name[:at]) + name[at:]
+	}
+	return secret.Key(name)
+}
+
+// Sealed returns a copy of f in which no name of a case spells out a command.
+func (f NoiseFloor) Sealed() NoiseFloor {
+	sealed := maps.Clone(f)
+	for name, sd := range f {
+		delete(sealed, name)
+		sealed[sealCaseMetric(name)] = sd
+	}
+	return sealed
+}
 
 // At returns the noise floor of a metric in a case, or 0 if it is unknown.
 func (f NoiseFloor) At(caseName string, m runrecord.Metric) float64 {

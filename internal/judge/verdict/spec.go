@@ -10,6 +10,7 @@ import (
 	"felix/internal/judge/absolute"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/enum"
+	"felix/internal/small/secret"
 )
 
 // Spec configures a gate: the decision whether head is worse than base. A zero field selects the
@@ -245,4 +246,27 @@ func CheckGateable(m runrecord.Metric) error {
 		return fmt.Errorf("metric %s is only shown and cannot be judged: want %s", m, enum.OneOf(names))
 	}
 	return fmt.Errorf("unknown metric %q: want %s", m, enum.OneOf(names))
+}
+
+// SealCommands seals the commands that s spells out where it names cases. It changes the elements of its slices.
+func (s *Spec) SealCommands() {
+	secret.SealKeys(s.Cost)
+	for i, name := range s.AllowMissing {
+		s.AllowMissing[i] = sealCaseMetric(name)
+	}
+	for i, scout := range s.Scouts {
+		s.Scouts[i].Name, s.Scouts[i].Case = secret.Key(scout.Name), secret.Key(scout.Case)
+		secret.SealKeys(scout.Keys)
+	}
+	for _, guard := range s.Guards {
+		secret.SealKeys(guard.Where)
+	}
+	for i, limit := range s.Limits {
+		s.Limits[i].Text = secret.Key(limit.Text)
+		secret.SealKeys(limit.Where)
+	}
+	for i, waiver := range s.Waivers {
+		s.Waivers[i].Case, s.Waivers[i].At = secret.Key(waiver.Case), secret.Key(waiver.At)
+	}
+	s.NoiseFloor = s.NoiseFloor.Sealed()
 }

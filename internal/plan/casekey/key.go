@@ -10,6 +10,7 @@ import (
 
 	"felix/internal/plan/workload"
 	"felix/internal/small/phrase"
+	"felix/internal/small/secret"
 )
 
 // Key is the parsed key or name of a case, such as "payload=256 fanout=10". Its factors are only names, so
@@ -31,9 +32,9 @@ func ParseKey(text string) Key {
 	return k
 }
 
-// ParseTerm splits a word at its first "=".
+// ParseTerm splits a word at its first "=". A command that it spells out is sealed, as in a key.
 func ParseTerm(word string) Term {
-	factor, level, hasLevel := strings.Cut(word, "=")
+	factor, level, hasLevel := strings.Cut(secret.Key(word), "=")
 	return Term{Factor: factor, Level: level, Bare: !hasLevel}
 }
 

@@ -22,7 +22,7 @@ func (t Target) RunBuild(ctx context.Context) error {
 		return ctx.Err()
 	}
 	const maxLines = 20
-	lines := strings.Split(strings.TrimSpace(secret.Hide(string(out), "--build", t.Build)), "\n")
+	lines := strings.Split(strings.TrimSpace(secret.HideOutput(string(out), "--build", t.Build)), "\n")
 	return cli.Usagef("correct the command, or the code that it builds", "--build %q: %w: %s",
 		secret.Command(t.Build), err, strings.Join(lines[max(0, len(lines)-maxLines):], "\n"))
 }

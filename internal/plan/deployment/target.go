@@ -206,15 +206,17 @@ func (t Target) Restore(again Target, environ []string) (Target, error) {
 		file, fileErr = readFile(name, environ)
 		sources = append(sources, file)
 	}
+	stored := t.WithoutSecrets() // an older release has masked less
 	for _, o := range options {
 		value := o.field(&t)
 		if !secret.IsMasked(*value) {
 			continue
 		}
-		at := slices.IndexFunc(sources, func(s Target) bool { return *o.field(new(s.WithoutSecrets())) == *value })
+		at := slices.IndexFunc(sources, func(s Target) bool { return *o.field(new(s.WithoutSecrets())) == *o.field(&stored) })
 		switch {
 		case at >= 0:
 			*value = *o.field(&sources[at])
+		case o.ofCase: // the cases ask for their commands
 		case fileErr != nil:
 			return Target{}, fileErr
 		default:
@@ -231,6 +233,7 @@ func (t Target) Includes(given Target) bool {
 	if err := given.makeAbsolute("."); err != nil {
 		return false
 	}
+	t.Setup, given.Setup = secret.Seal(t.Setup), secret.Seal(given.Setup)
 	given.SubStream = cmp.Or(given.SubStream, t.SubStream)
 	given.locateFarFile(".")
 	return !slices.ContainsFunc(options, func(o option) bool { return given.has(o.name) && *o.field(&given) != *o.field(&t) })

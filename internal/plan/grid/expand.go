@@ -10,6 +10,7 @@ import (
 	"felix/internal/felix/settings"
 	"felix/internal/plan/workload"
 	"felix/internal/small/phrase"
+	"felix/internal/small/secret"
 )
 
 // gridSpec is a parsed grid file. Each of its blocks lists benchmark parameters, called factors, and
@@ -43,7 +44,7 @@ func (f filter) where() string { return "--only " + f.factor + "=" + strings.Joi
 type expandedCase struct {
 	workload.PlannedCase
 	block  int               // index in gridSpec.blocks
-	stated map[string]string // factor -> level, both as spelled in the file
+	stated map[string]string // factor -> level, both as spelled in the file, but with commands sealed
 }
 
 // presetFactor is the factor with named levels whose level is recorded in Case.Preset.
@@ -256,7 +257,7 @@ func (c combination) String() string {
 func (c combination) levelsByFactor() map[string]string {
 	levels := map[string]string{}
 	for _, a := range c {
-		levels[a.factor] = a.level
+		levels[a.factor] = secret.Level(a.factor, a.level)
 	}
 	return levels
 }

@@ -3,11 +3,13 @@ package grid
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 
 	"felix/internal/plan/workload"
+	"felix/internal/small/secret"
 )
 
 // Grid is a set of benchmark cases that are measured together.
@@ -70,12 +72,38 @@ func (g *Grid) build() error {
 }
 
 // Digest returns the Grid.Digest for these cases.
-func Digest(cases []workload.PlannedCase) string {
+func Digest(cases []workload.PlannedCase) string { return digest(cases, secret.Key) }
+
+// HasDigest reports whether a stored digest is that of the cases. It may be of keys that spell out their commands.
+func HasDigest(cases []workload.PlannedCase, stored string) bool {
+	return Digest(cases) == stored || digest(cases, secret.RevealKey) == stored
+}
+
+func digest(cases []workload.PlannedCase, spell func(key string) string) string {
 	lines := make([]string, len(cases))
 	for i := range cases {
-		lines[i] = fmt.Sprintf("%q %q\n", cases[i].Case.Key(), cases[i].Sizes.Args())
+		lines[i] = fmt.Sprintf("%q %q\n", spell(cases[i].Case.Key()), cases[i].Sizes.Args())
 	}
 	slices.Sort(lines)
 	sum := sha256.Sum256([]byte(strings.Join(lines, "")))
 	return hex.EncodeToString(sum[:])
+}
+
+// UnmarshalJSON seals the commands that a stored grid spells out.
+func (g *Grid) UnmarshalJSON(data []byte) error {
+	type plain Grid
+	err := json.Unmarshal(data, (*plain)(g))
+	for _, q := range slices.Concat(g.Questions, g.Sweeps) {
+		secret.SealKeys(q.Keys)
+		for i, level := range q.Levels {
+			q.Levels[i] = secret.Level(q.Factor, level)
+		}
+	}
+	if inv := g.Investigation; inv != nil {
+		secret.SealKeys(inv.Refused)
+		for _, s := range inv.Suspects {
+			secret.SealKeys(s.Change)
+		}
+	}
+	return err
 }

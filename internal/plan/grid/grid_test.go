@@ -1,6 +1,7 @@
 package grid_test
 
 import (
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"reflect"
@@ -303,6 +304,24 @@ blocks:
 		_, err := grid.Parse("g.yml", []byte("why: no\nblocks:\n  - "+tt.block+"\n"))
 		if err == nil || !strings.Contains(err.Error(), tt.want) || !strings.Contains(err.Error(), "g.yml:3") {
 			t.Errorf("%s: %v, want %q with its line", tt.block, err, tt.want)
+		}
+	}
+}
+
+// The digest in a stored session may be that of keys which spell out their commands.
+func TestHasDigest(t *testing.T) {
+	var g grid.Grid
+	if err := json.Unmarshal([]byte(`{"cells":[{"name":"setup=true·b","case":{"setup":"true b"}}]}`), &g); err != nil {
+		t.Fatal(err)
+	}
+	c := g.Cells[0]
+	const sealed = "setup=true·***0b9f7f4d4821"
+	digestOf := func(word string) string {
+		return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q\n", strings.Replace(c.Key(), sealed, word, 1), c.Sizes.Args())))
+	}
+	for word, want := range map[string]bool{sealed: true, "setup=true·b": true, "setup=true·c": false} {
+		if got := grid.HasDigest(g.Cells, digestOf(word)); got != want || c.Name != sealed {
+			t.Errorf("%s: got %v for the case %s, want %v", word, got, c.Name, want)
 		}
 	}
 }

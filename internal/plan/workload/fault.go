@@ -51,7 +51,7 @@ var FaultRun = &RunKind{
 // The zero value, "none", is a run without one.
 type Fault struct {
 	At   time.Duration // since the end of the warm-up
-	Run  string        // a shell command; "" kills the server and starts it again
+	Run  string        // a shell command, which Set keeps sealed; "" kills the server and starts it again
 	Down time.Duration // between the kill and the start
 }
 
@@ -65,7 +65,7 @@ const (
 
 	defaultFaultAt  = 10 * time.Second
 	maxFaultAt      = 24 * time.Hour
-	maxFaultCommand = 1000 // bytes; it is part of the key
+	maxFaultCommand = 1000 // bytes
 )
 
 // Planned reports whether there is a fault.
@@ -75,7 +75,14 @@ func (f Fault) Planned() bool { return f != Fault{} }
 func (f Fault) Kills() bool { return f.Planned() && f.Run == "" }
 
 // String returns the text that Set can parse.
-func (f Fault) String() string {
+func (f Fault) String() string { return f.sealed().text() }
+
+func (f Fault) sealed() Fault {
+	f.Run = secret.Seal(f.Run)
+	return f
+}
+
+func (f Fault) text() string {
 	at := "at=" + levels.ShortDuration(f.At)
 	switch {
 	case !f.Planned():
@@ -88,28 +95,29 @@ func (f Fault) String() string {
 	return at + ",kill"
 }
 
-// spaceMark stands for a space of the command in keys and names, which have one word for each factor.
-const spaceMark = "·"
-
 // Word returns NAME=LEVEL as it stands in the key or the name of a case.
 func Word(factor, level string) string {
 	if factor == "fault" || factor == "setup" {
-		level = strings.ReplaceAll(level, " ", spaceMark)
+		return secret.Key(factor + "=" + strings.ReplaceAll(level, " ", secret.SpaceMark))
 	}
 	return factor + "=" + level
 }
 
-// faultCommand finds the start of the command, which takes the rest of the text, commas included.
-var faultCommand = regexp.MustCompile(`(?i)(^|[,+])\s*run\s*=`)
-
 // Set parses "none", or a list of at=TIME and either kill, with an optional down=TIME, or run=COMMAND as its last item.
 func (f *Fault) Set(s string) error {
+	err := f.parse(s)
+	*f = f.sealed()
+	return err
+}
+
+// parse is Set without the slow digest.
+func (f *Fault) parse(s string) error {
 	if levels.IsWord(s, "none") {
 		*f = Fault{}
 		return nil
 	}
 	var parsed Fault
-	if run := faultCommand.FindStringIndex(s); run != nil {
+	if run := secret.FaultCommand.FindStringIndex(s); run != nil {
 		s, parsed.Run = s[:run[0]], strings.TrimSpace(s[run[1]:])
 		if err := checkFaultCommand(parsed.Run); err != nil {
 			return err
@@ -168,8 +176,8 @@ func checkCommandOfKey(command string) error {
 	switch {
 	case command == "" || len(command) > maxFaultCommand || !isOneLine:
 		return fmt.Errorf("want a shell command of one line, with plain spaces and at most %d bytes; it may name a script", maxFaultCommand)
-	case strings.Contains(command, spaceMark): // it may be copied from a key, but also be meant
-		return fmt.Errorf("a key has %s for a space: write the space, or put the command into a script", spaceMark)
+	case strings.Contains(command, secret.SpaceMark): // it may be copied from a key, but also be meant
+		return fmt.Errorf("a key has %s for a space: write the space, or put the command into a script", secret.SpaceMark)
 	}
 	return nil
 }
@@ -185,8 +193,6 @@ func checkFault(c *Case) error {
 	f := c.Fault
 	ownProcess := c.Topology == TopologyProcesses || c.Topology == TopologySplit
 	switch {
-	case secret.Command(f.Run) != f.Run:
-		return errors.New(`--fault: the command holds a secret, which would be part of every record: write it as "$NAME"`)
 	case c.MeasuresThroughput():
 		return FactorErrorf("fault", "needs --rate, or a closed loop of single messages; this is --load %s --batch %d", c.Load, c.Batch)
 	case f.Kills() && !ownProcess:

@@ -15,7 +15,7 @@ func TestFaultSet(t *testing.T) {
 		" KILL , At = 1 min ":              "at=1m0s,kill",
 		"at=2s+kill+down=500ms":            "at=2s,kill,down=500ms",
 		"at=2s,kill,down=0s":               "at=2s,kill",
-		"at=2s, run= ssh a 'x,y; run=z+1'": "at=2s,run=ssh a 'x,y; run=z+1'",
+		"at=2s, run= ssh a 'x,y; run=z+1'": "at=2s,run=ssh ***7aa0f48dc605",
 
 		"":                        "want either kill or run=COMMAND",
 		"at=2s":                   "want either kill or run=COMMAND",
@@ -36,12 +36,16 @@ func TestFaultSet(t *testing.T) {
 		if err := f.Set(text); err == nil && f.String() != want || err != nil && (f.Planned() || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%.40q: got %v and error %v, want %q", text, f, err, want)
 		}
+		var again Fault
+		if err := again.Set(f.String()); err != nil || again != f {
+			t.Errorf("%v is read again as %v, with error %v", f, again, err)
+		}
 	}
 }
 
 var longFaultCommand = strings.Repeat("x", maxFaultCommand+1)
 
-// Whatever Set accepts, it reads again from String.
+// Whatever parse accepts, it reads again from text. A digest of each command would take minutes.
 func TestFaultRoundTrips(t *testing.T) {
 	pieces := []string{"at=", "down=", "run=", "kill", "none", ",", ",", "+", " ", "=", "1s", "1.5ms", "0", "'", "ü", "\xff"}
 	random := rand.New(rand.NewPCG(1, 2))
@@ -52,11 +56,11 @@ func TestFaultRoundTrips(t *testing.T) {
 			text += pieces[random.IntN(len(pieces))]
 		}
 		var f, again Fault
-		if f.Set(text) != nil {
+		if f.parse(text) != nil {
 			continue
 		}
 		accepted++
-		if err := again.Set(f.String()); err != nil || again != f {
+		if err := again.parse(f.text()); err != nil || again != f {
 			t.Fatalf("%q is %#v, and %q is %#v: %v", text, f, f, again, err)
 		}
 	}
@@ -79,7 +83,7 @@ func TestFaultNeedsACaseThatShowsIt(t *testing.T) {
 		{Case{Fault: kill, Load: LoadSaturate}, "needs --rate"},
 		{Case{Fault: kill, Rate: 100, Ramp: Ramp(time.Second)}, "cannot be used with --ramp"},
 		{Case{Fault: kill, Probe: ProbeRelay, Rate: 100}, "cannot be used with probe"},
-		{Case{Fault: Fault{At: time.Second, Run: "restart --password s3cret"}}, "holds a secret"},
+		{Case{Fault: Fault{At: time.Second, Run: "restart --password s3cret"}}, ""},
 	} {
 		c, err := tt.c.Resolve()
 		if (err == nil) != (tt.want == "") || err != nil && (!strings.Contains(err.Error(), tt.want) || strings.Contains(err.Error(), "s3cret")) {
@@ -94,7 +98,7 @@ func TestFaultNeedsACaseThatShowsIt(t *testing.T) {
 // Tables, charts, exports and comparisons split keys at spaces, and would take the words of a command for factors.
 func TestFaultIsOneWordOfTheKey(t *testing.T) {
 	c := Case{Fault: Fault{At: time.Second, Run: "ssh n1 restart  payload=1"}}
-	if want := "fault=at=1s,run=ssh·n1·restart··payload=1"; !slices.Contains(strings.Fields(c.Key()), want) {
+	if want := "fault=at=1s,run=ssh·***06007762a5ed"; !slices.Contains(strings.Fields(c.Key()), want) {
 		t.Errorf("the key %q lacks %q", c.Key(), want)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"felix/internal/small/secret"
 )
 
 // PlannedCase is one benchmark case of a grid, with its name and run length.
@@ -45,7 +47,7 @@ func (c PlannedCase) MarshalJSON() ([]byte, error) {
 // UnmarshalJSON is the inverse of MarshalJSON.
 func (c *PlannedCase) UnmarshalJSON(data []byte) error {
 	err := json.Unmarshal(data, (*plainCase)(c))
-	c.Case = c.Case.Restored()
+	c.Name, c.Case = secret.Key(c.Name), c.Case.Restored()
 	return err
 }
 

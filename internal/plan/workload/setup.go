@@ -12,14 +12,14 @@ import (
 )
 
 // Setup is a shell command that prepares a server which the bench has started, before the first client of the load connects.
-// The zero value, written "none", prepares nothing.
+// The zero value, written "none", prepares nothing. Set keeps the command sealed; see secret.Seal.
 type Setup string
 
 // DefaultSetupTime is how long a Setup may take without --ready-timeout.
 const DefaultSetupTime = time.Minute
 
 // String returns the text that Set can parse.
-func (s Setup) String() string { return cmp.Or(string(s), "none") }
+func (s Setup) String() string { return cmp.Or(secret.Seal(string(s)), "none") }
 
 // Set takes a command, or "none".
 func (s *Setup) Set(text string) error {
@@ -31,21 +31,26 @@ func (s *Setup) Set(text string) error {
 	if err := checkCommandOfKey(command); err != nil {
 		return err
 	}
-	*s = Setup(command)
+	*s = Setup(secret.Seal(command))
 	return nil
 }
 
 // Type returns the format, for the flag's help.
 func (s Setup) Type() string { return "COMMAND" }
 
+func (s Setup) MarshalText() ([]byte, error) { return []byte(secret.Seal(string(s))), nil }
+
+func (s *Setup) UnmarshalText(b []byte) error {
+	*s = Setup(secret.Seal(string(b)))
+	return nil
+}
+
 // checkSetup rejects a setup in a case that has no server for it.
 func (c *Case) checkSetup() error {
-	command := string(c.Setup)
+	command := secret.Reveal(string(c.Setup))
 	switch {
 	case command == "":
 		return nil
-	case secret.Command(command) != command:
-		return errors.New(`--setup: the command holds a secret, which would be part of every record: write it as "$NAME"`)
 	case c.Topology == TopologyExternal || c.Topology == TopologyCluster:
 		return errors.New("--setup: only a server that the bench starts is prepared, not one that runs already")
 	case c.System == SystemFelix:

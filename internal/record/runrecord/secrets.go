@@ -11,6 +11,7 @@ import (
 // HideSecrets masks the secrets in the command line and the texts of r. It replaces slices and maps instead of changing
 // them, so it may be called on a shallow copy. Encode and Parse call it.
 func (r *Record) HideSecrets() {
+	r.Case.Key = secret.Key(r.Case.Key)
 	r.Reasons = secret.HideEach(r.Reasons, r.Command...)
 	r.Warnings = secret.HideEach(r.Warnings, r.Command...)
 	r.Findings = slices.Clone(r.Findings)

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"encoding/json"
 	"fmt"
 	"io/fs"
 	"os"
@@ -8,6 +9,7 @@ import (
 
 	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
+	"felix/internal/small/secret"
 )
 
 // CapacitySchema is the format version of the capacities that this code writes.
@@ -62,6 +64,14 @@ type Capacity struct {
 
 // Encode returns the capacity as one newline-terminated line of JSON.
 func (c *Capacity) Encode() ([]byte, error) { return runrecord.EncodeLine("capacity", c) }
+
+// UnmarshalJSON seals the commands that a stored case spells out.
+func (c *Capacity) UnmarshalJSON(data []byte) error {
+	type plain Capacity
+	err := json.Unmarshal(data, (*plain)(c))
+	c.Case = secret.Key(c.Case)
+	return err
+}
 
 // ReadCapacity reads the result of the capacity search s. It returns nil and no error if the
 // search has not finished.

@@ -8,6 +8,7 @@ import (
 	"reflect"
 
 	"felix/internal/record/runrecord"
+	"felix/internal/small/secret"
 )
 
 // lean decodes a Record without the fields that grow with the length of a run or with its subscribers. The outer fields shadow the
@@ -29,7 +30,7 @@ func (l *lean) decode(line []byte, outer any, settings *settingsCache) (*runreco
 	if err := l.Case.CheckFactors(); err != nil {
 		return nil, err
 	}
-	l.Case.Case = l.Case.Restored()
+	l.Case.Key, l.Case.Case = secret.Key(l.Case.Key), l.Case.Restored()
 	l.Record.Config, l.Record.Subscribers = c.config(), l.Subscribers
 	return &l.Record, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/small/secret"
 )
 
 // Older versions stored secrets. A report or a claim that is made from their files must not pass them on.
@@ -35,7 +36,7 @@ func TestStoredSecretsAreMasked(t *testing.T) {
 	if err != nil || strings.Contains(fmt.Sprint(s.Command, string(text)), "s3cret") {
 		t.Errorf("command %q, stored as %s, %v", s.Command, text, err)
 	}
-	if s.Launch[1] != "TOKEN=s3cret" {
+	if secret.Reveal(strings.Join(s.Launch, " ")) != "env TOKEN=s3cret" {
 		t.Errorf("launch %q: a resume needs it whole", s.Launch)
 	}
 }

@@ -68,7 +68,7 @@ type Session struct {
 	Seed   *uint64      `json:"seed"`   // seed of the random order
 
 	// Launch is the command that starts the processes of a trial on several machines. Null means that trials run on this
-	// machine.
+	// machine. It is stored as its program and a digest.
 	Launch []string `json:"launch"`
 
 	// KeepServer is the number of trials for which a server stays up. It is missing if each trial starts its own.
@@ -279,7 +279,6 @@ func (s *Session) Encode() ([]byte, error) {
 	stored := *s
 	stored.Schema = SessionSchema
 	stored.hideSecrets()
-	stored.Launch = maskLaunch(s.Launch)
 	if err := stored.check(); err != nil {
 		return nil, fmt.Errorf("encode session: %w", err)
 	}

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"slices"
 	"strings"
 
 	"felix/internal/small/secret"
@@ -14,13 +15,14 @@ func (s *Session) hideSecrets() {
 		s.Server.Subject = secret.Hide(s.Server.Subject, s.Command...)
 	}
 	s.Command = secret.Args(s.Command)
-}
-
-// maskLaunch returns the words of a launch command with the secrets masked.
-func maskLaunch(launch []string) []string {
-	command := strings.Join(launch, " ")
-	if masked := secret.Command(command); masked != command {
-		return strings.Fields(masked)
+	if len(s.Launch) > 0 {
+		s.Launch = strings.Fields(secret.Seal(strings.Join(s.Launch, " ")))
 	}
-	return launch
+	if s.Grid != nil {
+		s.Grid = new(*s.Grid)
+		s.Grid.Cases = slices.Clone(s.Grid.Cases)
+		for i, c := range s.Grid.Cases {
+			s.Grid.Cases[i] = SessionCase{Name: secret.Key(c.Name), Key: secret.Key(c.Key)}
+		}
+	}
 }

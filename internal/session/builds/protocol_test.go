@@ -17,7 +17,7 @@ func TestCheckProtocol(t *testing.T) {
 	}{
 		{"this release", `{"protocol":1}`, "exit 2", nil},
 		{"a later protocol", `{"protocol":2}`, lone, ProtocolError(2)},
-		{"the last release", `{}`, `test -z "$FELIX_MISSPELT" && ` + lone, nil},
+		{"prints no protocol", `{}`, `test -z "$FELIX_MISSPELT" && ` + lone, nil},
 		{"waits for acks only", `{}`, acksOnly, ProtocolError(0)},
 		{"prints only text", "latencydemo  commit 1a2b", "exit 2", ProtocolError(0)},
 	} {

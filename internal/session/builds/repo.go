@@ -52,7 +52,7 @@ func (r Repo) Build(ctx context.Context, commit string, work Work, dir string) (
 		return runrecord.Build{}, cli.Usagef("choose a commit that builds, or correct --build",
 			"commit %s%s does not build with %q: %w: %s",
 			phrase.ShortHash(commit), work.Clause(), secret.Command(r.Command), err,
-			lastLines(secret.Hide(string(out), "--build", r.Command), maxBuildErrorLines))
+			lastLines(secret.HideOutput(string(out), "--build", r.Command), maxBuildErrorLines))
 	}
 	return runrecord.Build{
 		Commit:     &commit,

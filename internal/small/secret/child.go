@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"felix/internal/small/phrase"
 )
 
 // Variables that hold secrets of our own.
@@ -28,8 +30,9 @@ const packedFlag = "--secrets-in-env"
 // them. Arguments without secrets stay as they are, and need no variables.
 func Pack(args []string) (argv, env []string) {
 	masked := Args(args)
+	args = phrase.Each(args, Reveal)
 	if slices.Equal(masked, args) {
-		return args, nil
+		return masked, nil
 	}
 	for i, arg := range args {
 		if arg != masked[i] || IsMasked(arg) {

@@ -4,18 +4,31 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"felix/internal/small/phrase"
 )
 
 // Args returns a copy of the arguments of latencydemo or matrix with the secrets masked. The value of their --token is
 // the name of a file, and stays.
 func Args(args []string) []string { return new(finder).args(args) }
 
-// Command returns a shell command, such as that of --serve, with the secrets masked. A command without secrets stays as it
-// is, and so does a reference such as --pass "$PW".
-func Command(command string) string { return new(finder).command(command) }
+// Command returns a shell command, such as that of --serve, with the secrets masked, and the values of its variables unless
+// they are known to be harmless. A reference such as --pass "$PW" stays.
+func Command(command string) string { return new(finder).shell(command) }
 
 // Variable returns NAME=VALUE with the secrets of the value masked.
 func Variable(variable string) string { return new(finder).variable(variable) }
+
+// Options returns a text that may have options and addresses, but is no shell command, with the secrets masked.
+func Options(text string) string { return new(finder).command(text) }
+
+// HidesSetting reports whether command has lost the value of a variable that need not be a secret. Two commands that look alike
+// may then start different servers.
+func HidesSetting(command string) bool {
+	return slices.ContainsFunc(maskedVariable.FindAllStringSubmatch(command, -1), func(m []string) bool { return !IsName(m[1]) })
+}
+
+var maskedVariable = regexp.MustCompile(`(\w+)\+?=\*\*\*(?:[^@]|$)`)
 
 // IsMasked reports whether text has lost a secret to Args, Command or Variable.
 func IsMasked(text string) bool { return strings.Contains(text, Mask) }
@@ -39,8 +52,20 @@ func (f *finder) args(args []string) []string {
 // flagValue masks the value of one of our own flags.
 func (f *finder) flagValue(flag, value string) string {
 	switch flag {
-	case "--serve", "--setup", "--build", "--launch", "--fault":
-		return f.command(value)
+	case "--serve", "--build":
+		return f.shell(value)
+	case "--launch":
+		return f.seal(strings.Join(strings.Fields(value), " "))
+	case "--setup", "--fault":
+		return changeLevel(flag[2:], value, f.seal)
+	case "--limit", "--case":
+		return Key(value)
+	case "--set", "--only":
+		if factor, list, _ := strings.Cut(value, "="); factor == "setup" || factor == "fault" {
+			return factor + "=" + strings.Join(phrase.Each(strings.Split(list, ","), func(level string) string {
+				return changeLevel(factor, level, f.seal)
+			}), ",")
+		}
 	case "--broker", "--sub-broker", "--broker-admin", "--broker-pprof", "--base-target", "--head-target":
 		return f.addressList(value)
 	}
@@ -56,6 +81,19 @@ func (f *finder) flagValue(flag, value string) string {
 		settings[i] = f.variable(setting)
 	}
 	return strings.Join(settings, ",")
+}
+
+// seal is Seal that also collects the secrets which it recognizes.
+func (f *finder) seal(command string) string {
+	f.shell(Reveal(command))
+	return Seal(command)
+}
+
+// shell is command for a text that a shell will run.
+func (f *finder) shell(command string) string {
+	f.inShell = true
+	defer func() { f.inShell = false }()
+	return f.command(command)
 }
 
 func (f *finder) addressList(list string) string {
@@ -121,6 +159,9 @@ func (f *finder) variable(variable string) string {
 		return variable
 	}
 	withoutArm := name[strings.LastIndexByte(name, ':')+1:] // --arm NAME:KEY=VALUE
+	if factor := strings.TrimSpace(withoutArm); factor == "setup" || factor == "fault" {
+		return name + "=" + changeLevel(factor, value, f.seal)
+	}
 	if IsName(withoutArm) && f.take(strings.TrimSpace(value), false) {
 		return name + "=" + Mask
 	}
@@ -131,12 +172,17 @@ var (
 	// option matches a word that is an option by its look. A password may begin with a dash, too.
 	option     = regexp.MustCompile(`^(--[A-Za-z][\w.-]*|-[A-Za-z][a-z_.-]*)(=|$)`)
 	assignment = regexp.MustCompile(`^[\w.-]+=`)
+	// setsVariable matches the start of NAME=VALUE, also where it is joined to an option, as in docker run --env=NAME=VALUE.
+	setsVariable = regexp.MustCompile(`^(?:--(?:env|setenv|build-arg)=|-e=?)?([A-Za-z_]\w*)\+?=`)
+	longOption   = regexp.MustCompile(`^--[\w-]+$`)
+	scriptOption = regexp.MustCompile(`^-[a-z]*c$`) // as in sh -c
 )
 
 func (f *finder) command(command string) string {
 	var masked strings.Builder
 	done := 0
 	wantsSecret := false // the word before is an option such as --pass
+	before := ""
 	for _, w := range shellWords(command) {
 		text := command[w.start:w.end]
 		if wantsSecret && !w.afterOperator && !option.MatchString(w.value) {
@@ -145,18 +191,25 @@ func (f *finder) command(command string) string {
 			}
 			wantsSecret = false
 		} else {
-			text = f.word(text, w)
+			text = f.word(text, w, before)
 			wantsSecret = strings.HasPrefix(w.value, "-") && !strings.ContainsAny(w.value, "= ") && IsName(w.value)
 		}
 		masked.WriteString(command[done:w.start] + text)
-		done = w.end
+		done, before = w.end, w.value
 	}
 	return masked.String() + command[done:]
 }
 
-// word masks the secrets within w, which the command spells as text.
-func (f *finder) word(text string, w shellWord) string {
+// word masks the secrets within w, which the command spells as text. before is the word before it.
+func (f *finder) word(text string, w shellWord, before string) string {
 	name := assignment.FindString(w.value) // with its "="
+	variable := f.variableOf(w, before)
+	switch {
+	case scriptOption.MatchString(before) && strings.ContainsAny(w.value, blanks): // a script may begin with a variable
+		name, variable = "", nil
+	case variable != nil:
+		name = variable[0]
+	}
 	value := w.value[len(name):]
 	isQuoted := text != w.value
 	var masked string
@@ -166,6 +219,9 @@ func (f *finder) word(text string, w shellWord) string {
 			return name + Mask
 		}
 		return text
+	case variable != nil && !harmlessName.MatchString(variable[1]) && f.takeUnknown(value, w.expands):
+		f.inside(value, w.expands) // to collect the secrets within it
+		return name + Mask
 	case isQuoted && strings.ContainsAny(value, " \t\n"): // a command in a command, as in sh -c '…'
 		masked = f.command(f.pairs(jsonPair, value, false))
 	default:
@@ -178,6 +234,20 @@ func (f *finder) word(text string, w shellWord) string {
 		return name + "'" + strings.ReplaceAll(masked, "'", `'\''`) + "'"
 	}
 	return name + masked
+}
+
+// variableOf returns the match of setsVariable if w may set a variable. A name in lower case after a long option, as in
+// --set size=1, is the program's own setting, unless the option speaks of the environment.
+func (f *finder) variableOf(w shellWord, before string) []string {
+	m := setsVariable.FindStringSubmatch(w.value)
+	if m == nil || !f.inShell {
+		return nil
+	}
+	ofOption := longOption.MatchString(before) && !w.afterOperator && !strings.Contains(before, "env") && before != "--build-arg"
+	if ofOption && m[0] == m[1]+"=" && m[1] == strings.ToLower(m[1]) {
+		return nil
+	}
+	return m
 }
 
 // shellWord is a word of a shell command.

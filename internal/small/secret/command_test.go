@@ -20,6 +20,13 @@ func TestCommand(t *testing.T) {
 		"./server --pass \\\n s3cret":                    "./server --pass \\\n ***",
 		"./server --pass '$literal'":                     "./server --pass ***",
 		`API_SECRET="a b" ./server`:                      "API_SECRET=*** ./server",
+		"env SIGNING_KEY=s3cret GOGC=50 ./server":        "env SIGNING_KEY=*** GOGC=50 ./server",
+		"pin=1234 ./server --env k=s3cret":               "pin=*** ./server --env k=***",
+		"export A='x y'; env -i b=s3cret ./server":       "export A=***; env -i b=*** ./server",
+		"docker run --rm -eA=x --env=B=y -e 'C=z' pg":    "docker run --rm -eA=*** --env=B=*** -e C=*** pg",
+		"sudo --login KEY=s3cret ./server":               "sudo --login KEY=*** ./server",
+		"sh -c 'KEY=s3cret ./server -v'":                 "sh -c 'KEY=*** ./server -v'",
+		"KEY=${KEY:-s3cret} PROFILE=s3cret ./server":     "KEY=*** PROFILE=*** ./server",
 		"docker run -e PGPASSWORD=s3cret pg":             "docker run -e PGPASSWORD=*** pg",
 		`sh -c "./server --pass s3cret"`:                 "sh -c './server --pass ***'",
 		"./server --routes nats://a:b1@h:1,nats://c:d@i": "./server --routes nats://***@h:1,nats://***@i",
@@ -42,7 +49,8 @@ func TestCommandLeavesTheRest(t *testing.T) {
 		"./server --no-auth --port {port}", "./server -auth -port {port}", "./server --auth; echo done",
 		"./server --auth=false --password-file users --auth {dir}/users",
 		"go run example.com/server@v1.2.3", "git clone git@example.com:a/b", "docker run nats:2@sha256:0123",
-		"GIT_AUTHOR_NAME=alice make --bypass cache",
+		"make --author alice --bypass cache", "./server --set size=1 --override log.dirs=x",
+		`GOGC=50 GODEBUG=gctrace=1,madvdontneed=1 CGO_ENABLED=0 KEY="$KEY" ADDR={host}:{port} KEY_FILE=k.pem PATH=bin:$PATH ./server`,
 	} {
 		if got := secret.Command(command); got != command {
 			t.Errorf("Command(%q) = %q, want it unchanged", command, got)
@@ -64,7 +72,8 @@ func TestArgs(t *testing.T) {
 		"--arm=auth:env.URL=nats://a:s3cret@h":             "--arm=auth:env.URL=nats://***@h",
 		"--arm auth:payload=256 --base HEAD@{1}":           "--arm auth:payload=256 --base HEAD@{1}",
 		"--client-set auth_token=s3cret":                   "--client-set auth_token=***",
-		"--serve=TOKEN=s3cret --build PASS=x --launch A=b": "--serve=TOKEN=*** --build PASS=*** --launch A=b",
+		"--serve=TOKEN=s3cret --build A=x --launch srun":   "--serve=TOKEN=*** --build A=*** --launch srun",
+		"--head-set env.WORKERS=4,env.OPTS=a=b":            "--head-set env.WORKERS=4,env.OPTS=a=b",
 	} {
 		if got := secret.Args(strings.Fields(args)); !slices.Equal(got, strings.Fields(want)) {
 			t.Errorf("Args(%s) = %s, want %s", args, got, want)

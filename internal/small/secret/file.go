@@ -3,6 +3,7 @@ package secret
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -15,10 +16,13 @@ import (
 const maxFileBytes = 16 << 20
 
 // ReadFile returns the content of a token file without the space around it, and makes Hide mask it. The content may be
-// USER:PASSWORD.
+// USER:PASSWORD. An empty file is an error.
 func ReadFile(name string) (string, error) {
 	content, err := ReadText(name)
 	token := strings.TrimSpace(string(content))
+	if err == nil && token == "" {
+		return "", fmt.Errorf("%s: the file is empty", name)
+	}
 	Remember(token)
 	return token, err
 }

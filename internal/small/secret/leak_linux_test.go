@@ -12,7 +12,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/machine/subprocess"
+	"felix/internal/small/phrase"
+	"felix/internal/small/secret"
 	"felix/internal/testkit/racetest"
 	"felix/internal/testkit/servertest"
 )
@@ -50,7 +54,8 @@ func TestCommandsLeakNothing(t *testing.T) {
 	}
 	for name, test := range map[string]func(*user){
 		"running server": testRunningServer, "token of Felix": testFelixToken, "serve": testServe, "repository": testRepository,
-		"WebSocket": testWebSocket,
+		"WebSocket": testWebSocket, "commands": testCommands, "stored commands": testStoredCommands,
+		"commands of a comparison": testComparedCommands, "empty token": testEmptyToken,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -153,6 +158,101 @@ func testRepository(u *user) {
 	u.run(2, "keeps its settings", resume+secrets+",payload=64")
 	u.run(1, "head FAILED", resume+secrets)
 	u.wantServers("--pass " + password + " " + variable)
+}
+
+func testEmptyToken(u *user) {
+	u.write("token", " \n")
+	addr := u.startNATS()
+	for _, flags := range []string{"--broker nats://" + addr, "--broker nats://" + addr + " --user alice", "--broker felix://" + addr} {
+		u.run(2, "token: the file is empty", "latencydemo --token token "+flags)
+	}
+}
+
+// These commands hold secrets that nothing gives away. Each notes that it has got its own.
+const (
+	noteCommand = `./note -a ` + password
+	setupFlag   = ` --setup '` + noteCommand + `'`
+	faultFlag   = ` --fault 'at=100ms,run=` + noteCommand + `2'`
+	keyedServe  = ` --serve 'env SIGNING_KEY=` + variable + ` ./server {port}'`
+	plainMatrix = "unset FELIX_AUTH_TOKEN; matrix "
+	quickTrials = ` --bin "$BIN/latencydemo" --cooldown 0 ` + shortTrial
+)
+
+func (u *user) writeCommands() {
+	u.write("note", "#!/bin/sh\necho \"$2\" >>\"$PRIVATE/noted\"\n")
+	u.write("server", "#!/bin/sh\necho \"signing with $SIGNING_KEY\"\ntest -e broken && exit 3\nexec nats-server -a 127.0.0.1 -p \"$1\"\n")
+}
+
+// wantNoted checks that commands have got these secrets since its last call, and no others.
+func (u *user) wantNoted(want ...string) {
+	u.t.Helper()
+	file := filepath.Join(u.private, "noted")
+	noted, _ := os.ReadFile(file)
+	_ = os.Remove(file) // a missing file is reported below
+	if diff := cmp.Diff(want, phrase.Distinct(strings.Fields(string(noted)))); diff != "" {
+		u.t.Errorf("the commands got (-want +got):\n%s", diff)
+	}
+}
+
+func testCommands(u *user) {
+	u.writeCommands()
+	u.run(0, "SIGNING_KEY=***", plainMatrix+"run --system nats --awake off --rate 50 --warmup 10 --allow-undersized --cooldown 0"+
+		` --bin "$BIN/latencydemo" --trials 1 --session s`+keyedServe+setupFlag+faultFlag+" && matrix sessions show s")
+	u.wantNoted(password, password+"2")
+	resume := plainMatrix + "run --resume s --trials 2"
+	u.run(2, "--serve 'env SIGNING_KEY=*** ./server {port}'", resume)
+	u.run(2, "--fault 'at=100ms,run=./note ***", resume+keyedServe+setupFlag)
+	u.run(2, "has no case with --setup './note ***", resume+keyedServe+faultFlag+" --setup './note -a "+mark+"'")
+	u.run(0, "2 of 2 trials", resume+keyedServe+setupFlag+faultFlag)
+	u.wantNoted(password, password+"2")
+
+	u.run(0, "setup=./note·***", plainMatrix+"run --trials 1 --session levels --set 'setup="+noteCommand+","+noteCommand+"2'"+quickTrials)
+	u.run(0, "4 of 4 trials", plainMatrix+"run --resume levels --trials 2"+setupFlag+" --setup '"+noteCommand+"2' && analysis report levels")
+
+	u.run(2, "no trial fits", "unset FELIX_AUTH_TOKEN; latencydemo capacity --system nats --budget 1s --session c"+setupFlag)
+	u.run(2, "only the digest of a command", "latencydemo capacity --resume c")
+	u.run(2, "no trial fits", "unset FELIX_AUTH_TOKEN; latencydemo capacity --resume c --budget 1s"+setupFlag)
+
+	u.write("broken", "")
+	u.run(2, "signing with ***", "unset FELIX_AUTH_TOKEN; latencydemo "+shortTrial+keyedServe)
+}
+
+// A session that spells out its commands resumes without them, and has the cases of a new one.
+func testStoredCommands(u *user) {
+	u.writeCommands()
+	const command = "./note -a public"
+	for _, dir := range []string{"old", "new"} {
+		u.run(0, "", plainMatrix+"run --trials 1 --setup '"+command+"' --session "+dir+quickTrials)
+	}
+	sealed := secret.Seal(command)
+	spell := strings.NewReplacer(sealed, command, strings.ReplaceAll(sealed, " ", "·"), strings.ReplaceAll(command, " ", "·"))
+	for _, name := range []string{"session.json", "grid.json", "target.json", "records.jsonl"} {
+		text, err := os.ReadFile(filepath.Join(u.dir, "old", name))
+		if err != nil || !bytes.Contains(text, []byte("***")) {
+			u.t.Fatalf("%s has no digest: %v", name, err)
+		}
+		u.write("old/"+name, spell.Replace(string(text)))
+	}
+	u.wantNoted("public")
+	u.run(0, "2 of 2 trials", plainMatrix+"run --resume old --trials 2")
+	u.wantNoted("public")
+	u.run(0, "1 case of 2 valid trials", "analysis aggregate old --runs -")
+	u.run(0, " 2/1 ", "analysis compare old new")
+}
+
+func testComparedCommands(u *user) {
+	u.writeCommands()
+	u.write("gate.yml", "grids: [ci-latency]\npairs: 6\nmetrics: [p50_ns]\n")
+	u.run(0, "", plainMatrix+"ab --head-set env.GOGC=200 --gate gate.yml --sentinel 0 --no-explain --session s"+quickTrials+setupFlag+"; test $? -ne 2")
+	u.run(0, "", "analysis claim s --metric p50_ns --keep --out claim.json && mv s/records.jsonl first.jsonl")
+	u.wantNoted(password)
+	u.run(2, "--setup './note ***", plainMatrix+"ab --resume s")
+	u.run(0, "", plainMatrix+"ab --resume s --no-explain"+setupFlag+"; test $? -ne 2")
+	u.wantNoted(password)
+	reproduce := plainMatrix + `reproduce claim.json --build "$BIN/latencydemo"`
+	u.run(2, "the claim stores only the digest", reproduce+" --trust")
+	u.run(2, "the claim has no case with", reproduce+" --setup './note -a "+mark+"'")
+	u.run(2, "--trust", reproduce+setupFlag) // for GOGC
 }
 
 // user runs the commands in dir. Only files in private may hold secrets.

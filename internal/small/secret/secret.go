@@ -5,7 +5,9 @@
 //   - the credentials in an address, as in alice:s3cret@host:4222;
 //   - the query of a WebSocket's URL, and its path unless that is a usual one;
 //   - the content of a token file;
-//   - the value of a variable or of a server's option, if its name is like token, secret, pass or auth.
+//   - the value of a variable or of a server's option, if its name is like token, secret, pass or auth;
+//   - the value of any other variable that a command sets, unless it is known to be harmless;
+//   - all but the program's name in the commands of --setup, --launch and --fault; see Seal.
 //
 // In a command line the position shows what is secret, so Args and Command need no other knowledge. In free text, such as
 // an error or the output of a server, only the value does. A process therefore first learns its secrets with Learn, and
@@ -36,6 +38,10 @@ func IsName(name string) bool {
 		secretName.MatchString(lookalike.ReplaceAllString(name, " "))
 }
 
+// harmlessName matches the variables that tune a runtime or a compiler, and those that name a place.
+var harmlessName = regexp.MustCompile(`^(GO(GC|MAXPROCS|MEMLIMIT|DEBUG|TRACEBACK|OS|ARCH|AMD64|EXPERIMENT|TOOLCHAIN)|` +
+	`RUST_(LOG|BACKTRACE)|TOKIO_WORKER_THREADS|KAFKA_HEAP_OPTS|TZ|LANG|LC_ALL|TMPDIR|(\w+_)?(FILE|DIR|PATH))$`)
+
 // isSwitch reports whether value only turns something on or off, as in --auth=false.
 func isSwitch(value string) bool {
 	switch strings.ToLower(value) {
@@ -49,6 +55,9 @@ func isSwitch(value string) bool {
 type finder struct {
 	values    []string // the secrets
 	variables []string // the variables from which a shell command takes secrets, as PW in --pass "$PW"
+
+	inShell bool     // the text is a command for a shell, whose words may set variables
+	unknown []string // the values of its variables that are neither known secrets nor known to be harmless
 }
 
 var (
@@ -56,7 +65,7 @@ var (
 	// after the $ of an unquoted $(.
 	reference = regexp.MustCompile(`^(?:\$(\w+)|\$\{(\w+)\}|\$|\$\(.*\)|` + "`.*`" + `)$`)
 	// placeholder matches what latencydemo fills into --serve, as {key} or {dir}/users.
-	placeholder = regexp.MustCompile(`^\{(host|port[2-9]?|cert|key)\}$|^\{dir\}`)
+	placeholder = regexp.MustCompile(`^(:?\{(host|port[2-9]?|pprof|cert|key)\})+$|^\{dir\}`)
 )
 
 // take collects a value that stands in the position of a secret, and reports whether it must be masked. expands tells
@@ -71,6 +80,14 @@ func (f *finder) take(value string, expands bool) bool {
 	}
 	f.values = append(f.values, value)
 	return true
+}
+
+// takeUnknown is take for the value of a variable whose name does not tell whether it is a secret.
+func (f *finder) takeUnknown(value string, expands bool) bool {
+	var found finder
+	masks := found.take(value, expands)
+	f.unknown = append(f.unknown, found.values...)
+	return masks
 }
 
 // takeCredentials is take for the part of an address before the @: USER:PASSWORD, or a token.

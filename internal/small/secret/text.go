@@ -14,7 +14,8 @@ import (
 // into an error without knowing.
 var known struct {
 	sync.RWMutex
-	values []string
+	values  []string
+	unknown []string // see finder
 }
 
 // Learn makes Hide mask the secrets of args, the arguments of latencydemo or matrix, and those of the environment.
@@ -27,7 +28,7 @@ func Learn(args ...string) {
 	for _, name := range f.variables {
 		f.take(os.Getenv(name), false)
 	}
-	remember(f.values)
+	remember(f)
 }
 
 // Remember makes Hide mask a token, a password, or USER:PASSWORD.
@@ -35,13 +36,14 @@ func Remember(token string) {
 	var f finder
 	f.take(token, false)
 	f.takeCredentials(token, false)
-	remember(f.values)
+	remember(f)
 }
 
-func remember(values []string) {
+func remember(f finder) {
 	known.Lock()
 	defer known.Unlock()
-	known.values = withSpellings(known.values, values)
+	known.values = withSpellings(known.values, f.values)
+	known.unknown = withSpellings(known.unknown, f.unknown)
 }
 
 // withSpellings returns list and the ways in which a text may spell each of values, longest first.
@@ -64,9 +66,11 @@ func withSpellings(list, values []string) []string {
 			}
 		}
 	}
-	slices.SortStableFunc(list, func(a, b string) int { return len(b) - len(a) })
+	slices.SortStableFunc(list, longestFirst)
 	return list
 }
+
+func longestFirst(a, b string) int { return len(b) - len(a) }
 
 // Hide returns text with the credentials of addresses masked, and every secret that this process has learnt. The secrets
 // of args, a command line as for Args, are masked too.
@@ -78,10 +82,28 @@ func Hide(text string, args ...string) string {
 	if f.args(args); len(f.values) > 0 {
 		values = withSpellings(values, f.values)
 	}
+	text = sealKnown(text)
 	for _, value := range values {
 		text = maskValue(text, value)
 	}
 	return f.addresses(text, false)
+}
+
+// HideOutput is Hide for what a command of the user has printed. It also masks the longer values of the variables that such a
+// command sets. Our own texts never hold these, and a value such as "stream" would garble them.
+func HideOutput(text string, args ...string) string {
+	var f finder
+	f.args(args)
+	known.RLock()
+	values := withSpellings(known.unknown, f.unknown)
+	known.RUnlock()
+	text = Hide(text, args...)
+	for _, value := range values {
+		if len(value) >= longEnough {
+			text = maskValue(text, value)
+		}
+	}
+	return text
 }
 
 // HideEach returns a copy of texts in which Hide has masked each.
@@ -93,9 +115,11 @@ func HideEach(texts []string, args ...string) []string {
 	return hidden
 }
 
+// longEnough is the length from which a value seldom occurs in a text by chance.
+const longEnough = 6
+
 // maskValue masks value in text. A short value is masked only as a whole word, or the password "at" would garble "rate".
 func maskValue(text, value string) string {
-	const longEnough = 6
 	if len(value) >= longEnough || !strings.Contains(text, value) {
 		return strings.ReplaceAll(text, value, Mask)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/plan/deployment"
+	"felix/internal/plan/workload"
 	"felix/latencydemo/internal/trial"
 	"felix/latencydemo/internal/trial/runplan"
 )
@@ -35,7 +36,13 @@ func (s *capacitySearch) readTarget(given deployment.Target) error {
 	if s.resumed != nil && !t.Includes(given) {
 		return cli.Usagef("repeat only a flag that held a secret", "--resume continues the same search, on the same server")
 	}
-	return s.options.UseTarget(t, os.Environ())
+	if err := s.options.UseTarget(t, os.Environ()); err != nil {
+		return err
+	}
+	if err := s.options.Workload.CheckCommands(); err != nil {
+		return &cli.UsageError{Err: err, Hint: workload.CommandHint}
+	}
+	return nil
 }
 
 func readStoredTarget(dir string) (t deployment.Target, err error) {

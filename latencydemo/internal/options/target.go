@@ -148,7 +148,7 @@ func (o *Options) spreadClients(nodes deployment.Nodes, defaultPort int) {
 // readTenantToken makes sure that a Felix broker gets a token. Only Felix gets the one from the environment.
 func (o *Options) readTenantToken() error {
 	const hint = "give the tenant's token; brokerd --dev DIR writes it to DIR/token"
-	if o.login.Token == "" && o.Target.TokenFile == "" {
+	if o.login.Token == "" {
 		o.login.Token, _ = lookupEnv(o.environ, secret.FelixTokenEnv)
 	}
 	switch {

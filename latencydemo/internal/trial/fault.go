@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -135,7 +136,7 @@ func (s *saboteur) cause(ctx context.Context) error {
 	if prepared := s.access.Prepared; prepared != nil {
 		env = append(env, prepared.Env...)
 	}
-	return runFaultCommand(ctx, fault.Run, env, s.plan.Case.TimerSlack.ForCommands())
+	return runFaultCommand(ctx, secret.Reveal(fault.Run), env, s.plan.Case.TimerSlack.ForCommands())
 }
 
 // stop ends a fault that is still under way.
@@ -159,9 +160,10 @@ func runFaultCommand(ctx context.Context, command string, env []string, slack ti
 	}
 	_ = os.Remove(output.Name()) // at worst, a temporary file is left behind
 	defer output.Close()
-	cmd := exec.Command("sh", "-c", command)
+	script, scriptEnv := secret.Script(command)
+	cmd := exec.Command("sh", "-c", script)
 	cmd.Stdout, cmd.Stderr = output, output
-	cmd.Env = append(secret.WithoutOurs(os.Environ()), env...)
+	cmd.Env = slices.Concat(secret.WithoutOurs(os.Environ()), env, scriptEnv)
 	process, err := subprocess.StartWithSlack(cmd, slack)
 	if err != nil {
 		return err
@@ -179,7 +181,8 @@ func runFaultCommand(ctx context.Context, command string, env []string, slack ti
 	if cmd.ProcessState.Success() {
 		return nil
 	}
-	return errors.New(strings.TrimSuffix(fmt.Sprintf("the command ended with %v: %s", cmd.ProcessState, lastLine(output)), ": "))
+	said := secret.HideOutput(lastLine(output))
+	return errors.New(strings.TrimSuffix(fmt.Sprintf("the command ended with %v: %s", cmd.ProcessState, said), ": "))
 }
 
 // lastLine returns the end of the last line that is not empty.

@@ -195,6 +195,7 @@ var ResumeFlags = []string{
 
 // checkResume rejects flags and arguments that would change a resumed session.
 func (o *Options) checkResume() error {
+	o.TakeCommands()
 	// RestoreSecrets checks that the flags of a server say what the session has stored.
 	allowed := slices.Concat(ResumeFlags, deployment.FlagNames(), []string{"base-target", "head-target"})
 	allowed = slices.DeleteFunc(allowed, func(name string) bool { return name == "build" || name == "serve-dir" })

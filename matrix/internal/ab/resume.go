@@ -13,6 +13,7 @@ import (
 	"felix/internal/plan/deployment"
 	"felix/internal/record/store"
 	"felix/internal/session/lookup"
+	"felix/internal/small/phrase"
 	"felix/internal/small/secret"
 	"felix/matrix/internal/cmd"
 	"felix/matrix/internal/engine"
@@ -136,7 +137,7 @@ func (o *Options) RestoreSecrets(d *engine.Draft, needed []string, flags []ArmFl
 	if slices.ContainsFunc(arms, lacksSecret) && !o.DryRun {
 		return cmd.SecretsMissing(d.Stored.Dir, needed)
 	}
-	return nil
+	return o.CheckCommands("session "+d.Stored.Dir, arms.Cells())
 }
 
 // restoreVariables replaces the masked variables of the arm that f names by those of f.
@@ -152,7 +153,7 @@ func restoreVariables(s engine.Arms, f ArmFlags) error {
 	}
 	a := s[named]
 	for _, setting := range settings {
-		if !slices.Contains(a.Settings, setting) {
+		if !slices.Contains(phrase.Each(a.Settings, secret.Variable), secret.Variable(setting)) {
 			return changed
 		}
 	}

@@ -40,6 +40,7 @@ func (o *Options) findSessions() (err error) {
 	if err != nil || o.headSession == nil {
 		return err
 	}
+	o.TakeCommands()
 	if name := cmd.FirstDisallowedFlag(o.Flags, slices.Concat(settlingFlags, ResumeFlags, deployment.FlagNames())); name != "" {
 		return cli.Usagef("leave --"+name+" out", "--%s cannot be used with two sessions, which keep their cases and settings", name)
 	}
@@ -122,6 +123,9 @@ func (o *Options) armsOfSessions(unclear []string) ([]ArmFlags, error) {
 	}
 	given := settle.Servers{Base: o.GivenTarget(o.BaseTarget), Head: o.GivenTarget(o.HeadTarget), Replace: o.hasSideTargets(), Repo: o.Repo}
 	if err := settle.Restore(base, head, given); err != nil {
+		return nil, err
+	}
+	if err := o.CheckCommands("session "+o.headSession.Dir, head.Grid.Cells); err != nil {
 		return nil, err
 	}
 	for _, g := range []*grid.Grid{base.Grid, head.Grid} {

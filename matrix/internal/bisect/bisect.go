@@ -131,11 +131,16 @@ func (b *bisection) restoreSecrets(repeated deployment.Target) error {
 	}
 	for _, c := range []struct{ flag, stored, repeated string }{
 		{"serve", stored.Target.Serve, repeated.Serve}, {"build", stored.Target.Build, repeated.Build},
+		{"setup", stored.Target.Setup, repeated.Setup},
 	} {
-		if c.repeated != "" && secret.Command(c.repeated) != c.stored {
+		mask := func(command string) string { return secret.Args([]string{"--" + c.flag, command})[1] }
+		if c.repeated != "" && mask(c.repeated) != mask(c.stored) {
 			return cmd.KeepsSettings(c.flag)
 		}
 		if c.repeated == "" && secret.IsMasked(c.stored) && !b.opts.DryRun {
+			if secret.IsSealed(c.stored) {
+				return cmd.CommandsMissing("session "+b.dir, []string{"--" + c.flag, c.stored})
+			}
 			return cmd.SecretsMissing(b.dir, []string{"--" + c.flag, c.stored})
 		}
 	}

@@ -27,7 +27,7 @@ var bisectFlags = []string{
 // resumedBisectFlags are the flags allowed with --resume. All other flags keep the values that the
 // bisection started with.
 var resumedBisectFlags = []string{
-	"serve", "build", // for their secrets
+	"serve", "build", "setup", // for their secrets
 	"timeout", "cooldown", "sentinel",
 	"session-file", "resume",
 	"markdown", "verbose", "no-explain", "no-report",

@@ -15,6 +15,7 @@ import (
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/session/builds"
+	"felix/internal/small/secret"
 	"felix/matrix/internal/cmd"
 )
 
@@ -65,6 +66,9 @@ func (b *bisection) loadState() error {
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", bisectFile, err)
+	}
+	if b.Regression != nil {
+		b.Regression.Case = secret.Key(b.Regression.Case)
 	}
 	return nil
 }

@@ -29,7 +29,11 @@ func FirstDisallowedFlag(f *pflag.FlagSet, allowed []string) string {
 // GivenFlags returns the flags that the command line has set.
 func GivenFlags(f *pflag.FlagSet) []*pflag.Flag {
 	var given []*pflag.Flag
-	f.Visit(func(flag *pflag.Flag) { given = append(given, flag) })
+	f.Visit(func(flag *pflag.Flag) {
+		if flag.Changed { // see TakeCommands
+			given = append(given, flag)
+		}
+	})
 	return given
 }
 

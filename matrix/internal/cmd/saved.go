@@ -25,7 +25,7 @@ func ReadSavedGrid(s *store.Session, hint string) (*grid.Grid, error) {
 	if err := json.Unmarshal(text, &g); err != nil {
 		return nil, cli.Usagef(hint, "%s: %w", name, err)
 	}
-	if len(g.Cells) == 0 || grid.Digest(g.PlannedCells()) != s.Grid.Digest {
+	if len(g.Cells) == 0 || !grid.HasDigest(g.PlannedCells(), s.Grid.Digest) {
 		return nil, cli.Usagef(hint, "%s was changed after the session began", name)
 	}
 	return &g, nil

@@ -72,7 +72,7 @@ func ResumeTarget(stored, given deployment.Target) (deployment.Target, error) {
 		return stored, KeepsSettings("target")
 	case given.System != "" && !strings.EqualFold(given.System, stored.System):
 		return stored, KeepsSettings("system")
-	case given.Setup != "" && given.Setup != stored.Setup:
+	case given.Setup != "" && secret.Seal(given.Setup) != secret.Seal(stored.Setup):
 		return stored, KeepsSettings("setup")
 	}
 	repeated := given.WithoutSecrets()

@@ -261,3 +261,13 @@ func (s Arms) OfSession() (arms []*session.Arm) {
 func (s Arms) Without(a *Arm) Arms {
 	return slices.DeleteFunc(slices.Clone(s), func(other *Arm) bool { return other == a })
 }
+
+// Cells returns the cases of all arms that have not been dropped.
+func (s Arms) Cells() (cells []workload.PlannedCase) {
+	for _, a := range s {
+		if a.Dropped == "" && a.FullGrid != nil {
+			cells = append(cells, a.FullGrid.Cells...)
+		}
+	}
+	return cells
+}

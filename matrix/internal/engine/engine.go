@@ -50,6 +50,7 @@ type Policy struct {
 // New returns an engine for the draft. It writes no files. secretArgs are what --resume needs again, with their secrets masked.
 func New(c *cmd.Console, d *Draft, secretArgs []string) *Engine {
 	x := &Engine{Invocation: d.Invocation, Console: c, Resumed: d.Resumes != nil, draft: d, Description: d.Resumes}
+	secretArgs = slices.Concat(secretArgs, cmd.CommandFlags(d.Arms.Cells()))
 	x.Session = &session.Session{
 		Stored: d.Stored, Say: c.Log, Model: presets.Model(), Env: sentinel.Env(d.Sentinel), Calibrate: d.Calibrate,
 		Timeout: d.Timeout, Cooldown: d.Cooldown, CoolAlone: d.CoolAlone,

@@ -94,6 +94,7 @@ func parse(args []string) (*options, error) {
 		return nil, err
 	}
 	if o.Resume != "" {
+		o.TakeCommands()
 		allowed := slices.Concat(ab.ResumeFlags, deployment.FlagNames())
 		if name := cmd.FirstDisallowedFlag(o.Flags, allowed); name != "" {
 			return nil, cmd.KeepsSettings(name)

@@ -26,6 +26,7 @@ func parseReproduce(args []string) (*options, *claim.Claim, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	o.TakeCommands()
 	if f.NArg() != 1 {
 		const hint = "matrix reproduce --help shows how to call it"
 		return nil, nil, cli.Usagef(hint, "want one claim, not %d words", f.NArg())
@@ -44,7 +45,7 @@ func parseReproduce(args []string) (*options, *claim.Claim, error) {
 
 // reproduceFlags lists the flags that matrix reproduce borrows from matrix ab.
 var reproduceFlags = []string{
-	"timeout", "cooldown", "results", "session", "canary", "no-wait", "dry-run",
+	"timeout", "cooldown", "results", "session", "canary", "no-wait", "dry-run", "setup", "fault",
 	"broker", "sub-broker", "target", "base-target", "head-target", "broker-admin", "broker-pprof", "tenant", "namespace", "stream",
 	"sub-stream", "user", "token", "token-env", "creds", "nkey", "tls-ca", "tls-pin", "server-name", "tls-cert", "tls-key",
 }
@@ -73,6 +74,7 @@ machine is certainly within 10 %% of the claimed one, or within the claim's inte
 
 If the claim compares two commits, these are built and measured. That needs a checkout.
 If it was measured against running servers, name yours.
+If it has only the digest of a command, give that command with --setup or --fault.
 If it would do more on this machine than send a load, that is printed and needs --trust.
 
 %s

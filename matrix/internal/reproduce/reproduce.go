@@ -13,6 +13,7 @@ import (
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
 	"felix/internal/machine/host"
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/session"
@@ -53,7 +54,12 @@ func Command(c *cmd.Console, args []string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	r := &reproduction{claimed: claimed, demands: claimed.Demands()}
+	if claimed.Base != nil { // otherwise nothing is measured
+		if err := o.CheckCommands("the claim", []workload.PlannedCase{{Case: claimed.Base.Case}, {Case: claimed.Head.Case}}); err != nil {
+			return 0, err
+		}
+	}
+	r := &reproduction{claimed: claimed, demands: claimed.Demands(o.HasCommand)}
 	r.obstacle, err = r.prepare(c, &o.Options)
 	if err != nil {
 		return 0, err

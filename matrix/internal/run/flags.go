@@ -153,6 +153,9 @@ func parseRun(args []string) (*runOptions, error) {
 		return nil, cli.Usagef("give flags only, which start with --; matrix run --help lists them",
 			"unexpected argument %q", args[0])
 	}
+	if o.resume && o.grid == "" && len(o.set) == 0 && !o.describesCase() {
+		o.TakeCommands()
+	}
 	o.launch = strings.TrimSpace(o.launch)         // so that a blank command counts as empty
 	namesServer := !o.Target.IsZero() && !o.resume // with --resume, it only repeats a secret
 	if o.grid == "" && (len(o.set) > 0 || o.FirstCaseFlag() != "" || namesServer || o.config != "" && !o.resume) {
@@ -171,6 +174,12 @@ func parseRun(args []string) (*runOptions, error) {
 		return nil, err
 	}
 	return o, o.checkSetOnce()
+}
+
+// describesCase reports whether a flag describes the case. With the name of a session, --fault only repeats a command.
+func (o *runOptions) describesCase() bool {
+	named := o.name != "" || o.SessionDir != ""
+	return slices.ContainsFunc(cmd.GivenFlags(o.Flags), func(f *pflag.Flag) bool { return caseflags.Is(f) && (f.Name != "fault" || !named) })
 }
 
 // findConfig checks that the file of --config can be read, and names it so that a trial finds it from any directory.

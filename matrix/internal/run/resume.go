@@ -46,7 +46,9 @@ func prepareResumed(c *cmd.Console, o *runOptions, requested *grid.Grid) (*runne
 	if err != nil {
 		return nil, err
 	}
-	if err := checkSameOrder(s, o); err != nil {
+	g.Digest = grid.Digest(g.PlannedCells()) // the stored one may be of commands that are spelled out
+	s.Grid.Digest = g.Digest
+	if err := cmp.Or(o.CheckCommands("session "+s.Dir, g.Cells), checkSameOrder(s, o)); err != nil {
 		return nil, err
 	}
 	if err := applyResumeFlags(s, o); err != nil {
@@ -113,7 +115,7 @@ func newestSessionOf(results string, g *grid.Grid) (*store.Session, error) {
 		return nil, err
 	}
 	for _, s := range sessions {
-		if s.Kind == store.SessionKindGrid && s.Grid.Digest == g.Digest {
+		if s.Kind == store.SessionKindGrid && grid.HasDigest(g.PlannedCells(), s.Grid.Digest) {
 			return s, nil
 		}
 	}
@@ -139,7 +141,7 @@ func gridToResume(s *store.Session, requested *grid.Grid) (*grid.Grid, error) {
 
 // checkSameGrid returns an error unless s measures g.
 func checkSameGrid(s *store.Session, g *grid.Grid) error {
-	if g.Digest == s.Grid.Digest {
+	if grid.HasDigest(g.PlannedCells(), s.Grid.Digest) {
 		return nil
 	}
 	return cli.Usagef(
@@ -178,9 +180,15 @@ func applyResumeFlags(s *store.Session, o *runOptions) error {
 				"session %s measures on one machine: --launch cannot continue it", s.Dir)
 		}
 		s.Launch = strings.Fields(o.launch)
-	} else if launch := strings.Join(s.Launch, " "); secret.IsMasked(launch) && !o.DryRun {
-		return cmd.SecretsMissing(s.Dir, []string{"--launch", launch})
 	}
+	if len(s.Launch) == 0 {
+		return nil
+	}
+	launch := secret.Reveal(strings.Join(s.Launch, " "))
+	if secret.IsMasked(launch) && !o.DryRun {
+		return cmd.CommandsMissing("session "+s.Dir, []string{"--launch", launch})
+	}
+	s.Launch = strings.Fields(launch)
 	return nil
 }
 
@@ -222,9 +230,9 @@ func (r *runner) reopenSession() error {
 	return store.WriteSession(r.session.Stored.Dir, r.session.Stored)
 }
 
-// launchSecrets returns the flag that --resume needs again if the launch command of s holds a secret.
+// launchSecrets returns the flag that --resume needs again if the launch command of s has arguments.
 func launchSecrets(s *store.Session) []string {
-	if masked := secret.Command(strings.Join(s.Launch, " ")); secret.IsMasked(masked) {
+	if masked := secret.Seal(strings.Join(s.Launch, " ")); secret.IsMasked(masked) {
 		return []string{"--launch", masked}
 	}
 	return nil

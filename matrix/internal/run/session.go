@@ -110,7 +110,7 @@ func newRunner(c *cmd.Console, o *runOptions, s *store.Session, g *grid.Grid) *r
 	if s.Config != "" {
 		a.Env = append(a.Env, settings.ConfigEnv+"="+s.Config)
 	}
-	resumeArgs := slices.Concat([]string{s.Dir}, launchSecrets(s), cmd.MaskedFlags(o.target))
+	resumeArgs := slices.Concat([]string{s.Dir}, launchSecrets(s), cmd.MaskedFlags(o.target), cmd.CommandFlags(g.Cells))
 	s.Limits = o.limits.Texts()
 	for _, l := range o.limits {
 		s.Percentiles = runrecord.WithPercentile(s.Percentiles, l.Metric)

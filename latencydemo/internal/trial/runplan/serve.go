@@ -8,6 +8,7 @@ import (
 	"felix/internal/machine/serverset"
 	"felix/internal/plan/deployment"
 	"felix/internal/plan/workload"
+	"felix/internal/small/secret"
 )
 
 // Serve is a user-supplied command that starts the server, for example "./server --port {port}". The zero value selects the
@@ -22,6 +23,8 @@ type Serve struct {
 	// ReadyTimeout is how long any server but Felix may take to accept clients. If 0, a server that the trial starts has 12 s,
 	// and one that runs already must be ready.
 	ReadyTimeout time.Duration `json:"ready_timeout,omitempty"`
+	// Setup is the command of the case's setup, of which a role's copy of the case has only the digest. New sets it.
+	Setup string `json:"setup,omitempty"`
 	// SetupTimeout is how long the setup of the case may take after that. New sets it.
 	SetupTimeout time.Duration `json:"setup_timeout,omitempty"`
 	// Stream names the first stream, which the server may have already. If "", the trial chooses the names.
@@ -31,9 +34,11 @@ type Serve struct {
 // StartTime returns the time that the server and its setup may take together, beyond that of any role.
 func (serve Serve) StartTime() time.Duration { return serve.ReadyTimeout + serve.SetupTimeout }
 
-// allowForSetup gives a setup its time, and the name of the stream that it may create. ReadyTimeout must still be the user's.
+// allowForSetup gives a setup its command, its time, and the name of the stream that it may create. ReadyTimeout
+// must still be the user's.
 func (serve *Serve) allowForSetup(setup workload.Setup) {
 	if setup != "" {
+		serve.Setup = secret.Reveal(string(setup))
 		serve.SetupTimeout = cmp.Or(serve.ReadyTimeout, workload.DefaultSetupTime)
 		serve.Stream = cmp.Or(serve.Stream, OwnStream)
 	}

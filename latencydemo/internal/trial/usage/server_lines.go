@@ -57,7 +57,7 @@ func (l *LineLog) writeAt(p []byte, now time.Time) {
 		}
 		if text := bytes.TrimSpace(l.unfinished); len(text) > 0 {
 			if line := (loggedLine{role.PrintedLine{Kind: kindOf(text)}, now}); !l.joinsPrevious(line) {
-				line.Text = phrase.Cut(printable(secret.Hide(string(text))), maxLineWidth)
+				line.Text = phrase.Cut(printable(secret.HideOutput(string(text))), maxLineWidth)
 				l.keep(line)
 			}
 		}

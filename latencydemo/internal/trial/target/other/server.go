@@ -483,7 +483,7 @@ func (s *serverProcess) lastLines() []string { return lastLinesOf(s.output.Bytes
 
 func lastLinesOf(printed []byte) []string {
 	const maxLines = 20
-	output := strings.ToValidUTF8(secret.Hide(string(printed)), "?")
+	output := strings.ToValidUTF8(secret.HideOutput(string(printed)), "?")
 	lines := strings.Split(strings.TrimSpace(output), "\n")
 	if len(lines) > maxLines {
 		return append([]string{"…"}, lines[len(lines)-maxLines:]...)

@@ -33,7 +33,7 @@ func (s *serverProcess) end(ctx context.Context, r *role.Result) {
 	switch report := s.output.report.Load(); {
 	case report != nil:
 		how, _ := s.kept.Ending()
-		r.Crash = how + ", and a sanitizer has reported: " + strings.ToValidUTF8(secret.Hide(*report), "?")
+		r.Crash = how + ", and a sanitizer has reported: " + strings.ToValidUTF8(secret.HideOutput(*report), "?")
 	case endedFirst:
 		r.Crash = s.howEnded()
 	case containers.early || s.crashed(status, neededKill):

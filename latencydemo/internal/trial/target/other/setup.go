@@ -82,14 +82,14 @@ func (s *serverProcess) runSetup(ctx context.Context) (err error) {
 }
 
 func (s *serverProcess) setupCommand() *exec.Cmd {
-	command := string(s.trial.Case.Setup)
-	secret.Learn("--setup", command) // it may print the variables that it names
+	secret.Learn("--serve", s.serve.Setup) // it may print the variables that it names; --setup would also spend a digest
 	all := maps.Clone(s.placeholders)
 	all["stream"] = s.serve.Stream
-	cmd := exec.Command("sh", "-c", all.fill(command))
+	script, scriptEnv := secret.Script(all.fill(s.serve.Setup))
+	cmd := exec.Command("sh", "-c", script)
 	cmd.Dir = s.serve.Dir
 	cmd.Env = append(secret.WithoutOurs(os.Environ()), "LATENCYDEMO_SERVER_ADDR="+s.access.Addr)
-	cmd.Env = slices.Concat(cmd.Env, s.variables(), all.env())
+	cmd.Env = slices.Concat(cmd.Env, s.variables(), all.env(), scriptEnv)
 	if s.process.Find("tcp", s.access.Addr); s.process.PID != 0 {
 		cmd.Env = append(cmd.Env, "LATENCYDEMO_SERVER_PID="+strconv.Itoa(s.process.PID))
 	}

@@ -138,5 +138,5 @@ func (c connection) describe() string {
 	if c.Name == "" {
 		return fmt.Sprintf("the client with cid %d", c.ID)
 	}
-	return fmt.Sprintf("the client %q (cid %d)", phrase.Cut(secret.Command(secret.Hide(c.Name)), longest), c.ID)
+	return fmt.Sprintf("the client %q (cid %d)", phrase.Cut(secret.Options(secret.Hide(c.Name)), longest), c.ID)
 }

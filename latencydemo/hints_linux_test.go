@@ -33,7 +33,7 @@ func follow(t *testing.T, s *servertest.Server, system, text string) {
 		"--ready-timeout": {"--ready-timeout", "1m"}, "--broker-admin": {"--broker-admin", "http://" + s.Addr},
 		"--token": {"--token", s.TokenFile}, "--creds": {"--creds", s.TokenFile}, "--server-name": {"--server-name", "localhost"},
 		"--tls-ca": {"--tls-ca", s.CAFile}, "--tls-pin": {"--tls-pin", strings.Repeat("ab", 32)}, "--tls-cert": withCert, "--tls-key": withCert,
-		"--system": nil, "--target": nil, "--subjects": {"--subjects", "10"}, "--idle-timeout": {"--idle-timeout", "2m"},
+		"--rate": {"--rate", "1000"}, "--system": nil, "--target": nil, "--subjects": {"--subjects", "10"}, "--idle-timeout": {"--idle-timeout", "2m"},
 		"--streams": {"--streams", "2", "--publishers", "2"}, "--pub-conns": {"--pub-conns", "1"}, "--reply": {"--reply"},
 		"--sub-stream": {"--stream", "orders", "--sub-stream", "checked"}, "--sub-broker": {"--sub-broker", s.Addr},
 		"--slow": {"--slow", "*:5ms", "--rate", "100"}, "--stall": {"--stall", "*:1s:1s", "--rate", "100", "--duration", "5s"},

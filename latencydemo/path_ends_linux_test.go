@@ -82,7 +82,7 @@ func TestPathNamesTheDropsOfTheNearBroker(t *testing.T) {
 	hub := servertest.Start(t, "mqtt", openServer)
 	edge := servertest.Start(t, "mqtt", servertest.Options{NoTLS: true, NoLogin: true, Config: fmt.Sprintf(
 		"max_queued_messages 100\nconnection hub\naddress %s\nnotifications false\ntopic # out 1 plant/ hub/", hub.Addr)})
-	r := runOnPath(t, edge.Flags(), strings.Fields("--stream plant/7 --sub-stream hub/7 --rate 200 --warmup 10"),
+	r := runOnPath(t, edge.Flags(), strings.Fields("--stream plant/7 --sub-stream hub/7 --rate 200 --warmup 10 --allow-unchecked"),
 		[]string{"--system-set", "ping_timeout=30s"}, // a subscriber that left the frozen hub would miss more
 		[]string{"--sub-broker", hub.URL, "--fault", fmt.Sprintf("at=1s,run=kill -STOP %d; sleep 1.5; kill -CONT %[1]d", hub.Pid)})
 	if diff := cmp.Diff([]int64{r.Counts.Lost, 0}, []int64{r.Path.Near.Dropped, r.Path.Far.Dropped}); diff != "" || r.Counts.Lost == 0 {

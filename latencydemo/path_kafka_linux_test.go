@@ -56,7 +56,7 @@ func TestPathsIntoKafka(t *testing.T) {
 		must(t, err)
 		_, err = subscriber.Subscribe(t.Context(), &paho.Subscribe{Subscriptions: []paho.SubscribeOptions{{Topic: "plant/7", QoS: 1}}})
 		must(t, err)
-		flags := append(edge.Flags(), "--stream", "plant/7", "--sub-broker", "kafka://"+addr, "--sub-stream", "readings")
+		flags := append(edge.Flags(), "--stream", "plant/7", "--sub-broker", "kafka://"+addr, "--sub-stream", "readings", "--allow-unchecked")
 		run(t, passage{Delivered: 200}, flags...)
 		run(t, passage{Delivered: 200}, append(flags, "--group-size", "2")...)
 	})

@@ -95,18 +95,20 @@ func TestPathsThroughRealThings(t *testing.T) {
 			edge := servertest.Start(t, "mqtt", servertest.Options{Config: fmt.Sprintf(
 				"connection hub\naddress 127.0.0.1:%d\nnotifications false\ntopic # out 1 plant/ hub/", forBridge)})
 			far := writeTarget(t, filepath.Dir(hub.CAFile), "broker: "+hub.URL+"\ntls_ca: ca.pem\ntoken: token\n")
-			return append(edge.Flags(), "--stream", "plant/7", "--sub-broker", far, "--sub-stream", "hub/7")
+			return append(edge.Flags(), "--stream", "plant/7", "--sub-broker", far, "--sub-stream", "hub/7", "--allow-unchecked")
 		},
 		"a subject mapping of NATS": func(t *testing.T) []string {
 			s := servertest.Start(t, "nats", servertest.Options{Config: `mappings { "in.*": "out.{{wildcard(1)}}" }`})
-			return append(s.Flags(), "--stream", "in", "--sub-stream", "out", "--subjects", "4")
+			return append(s.Flags(), "--stream", "in", "--sub-stream", "out", "--subjects", "4", "--allow-unchecked")
 		},
 		"MQTT to NATS on nats-server": func(t *testing.T) []string {
 			mqtt := fmt.Sprint("127.0.0.1:", servertest.FreePort(t))
 			s := servertest.Start(t, "jetstream", servertest.Options{NoTLS: true, Config: fmt.Sprintf(
 				"server_name: hub\nmqtt { listen: %q, authorization { user: edge, password: of-edge } }", mqtt)})
 			servertest.WaitFor(t, mqtt)
-			return []string{"--broker", "mqtt://edge:of-edge@" + mqtt, "--stream", "plant/7", "--sub-broker", s.URLWithLogin(), "--sub-stream", "plant.7"}
+			return []string{
+				"--broker", "mqtt://edge:of-edge@" + mqtt, "--stream", "plant/7", "--sub-broker", s.URLWithLogin(), "--sub-stream", "plant.7", "--allow-unchecked",
+			}
 		},
 		"a mirror of JetStream": func(t *testing.T) []string {
 			s := servertest.Start(t, "jetstream", openServer)
@@ -219,7 +221,7 @@ func relay(t *testing.T, s *servertest.Server, m middle) (flags []string) {
 	})
 	must(t, err)
 	must(t, conn.Flush())
-	return append(s.Flags(), "--stream", "in", "--sub-stream", "out")
+	return append(s.Flags(), "--stream", "in", "--sub-stream", "out", "--allow-unchecked")
 }
 
 func TestPathCountsWhatTheMiddleDoes(t *testing.T) {
@@ -263,7 +265,7 @@ func TestPathBetweenRedisStreams(t *testing.T) {
 	s := servertest.Start(t, "redis", openServer)
 	client := redisClient(t, s)
 	relayByXRead(t, client, client, at(func([]byte) [][]byte { addEntry(t, client, "note", []byte("skipped")); return nil }, 3))
-	r := runOnPath(t, s.Flags(), smallRun, strings.Fields("--system redis-streams --stream in --sub-stream out --idle-timeout 2s"))
+	r := runOnPath(t, s.Flags(), smallRun, strings.Fields("--system redis-streams --stream in --sub-stream out --idle-timeout 2s --allow-unchecked"))
 	wantPassage(t, r, passage{
 		Delivered: 199, Missing: 1, Others: 1, Faults: []string{"path: path-missing"},
 		NearHolds: &runrecord.Holding{Deliveries: 1, Exact: true}, FarHolds: &runrecord.Holding{Exact: true},

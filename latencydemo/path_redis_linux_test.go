@@ -17,7 +17,7 @@ import (
 	"felix/latencydemo/internal/exit"
 )
 
-var betweenKeys = strings.Fields("--system redis-streams --stream in --sub-stream out")
+var betweenKeys = strings.Fields("--system redis-streams --stream in --sub-stream out --allow-unchecked")
 
 func redisClient(t *testing.T, s *servertest.Server) *redis.Client {
 	client := redis.NewClient(&redis.Options{Addr: s.Addr, ContextTimeoutEnabled: true})

@@ -117,9 +117,9 @@ func TestTextStampIsInEveryMessage(t *testing.T) {
 	must(t, err)
 	must(t, conn.Flush())
 	for _, flags := range []string{
-		"--broker mqtt://" + mqtt + " --stream orders/a --check",
-		"--broker " + s.URL + " --system nats --stream orders.b --reply --check",
-		"--broker " + s.URL + " --system nats --stream orders.c --subjects 4 --total 40 --warmup 10",
+		"--broker mqtt://" + mqtt + " --stream orders/a --check --allow-unchecked",
+		"--broker " + s.URL + " --system nats --stream orders.b --reply --check --allow-unchecked",
+		"--broker " + s.URL + " --system nats --stream orders.c --subjects 4 --total 40 --warmup 10 --allow-unchecked",
 		"--broker " + s.URL + " --system jetstream --stream orders.d --fanout 0 --load closed --total 40 --warmup 10",
 	} {
 		start(t, append(strings.Fields(flags), orderFile(t)...)...).finish(t, 0)
@@ -158,7 +158,7 @@ func TestTextStampPassesNodeRED(t *testing.T) {
 		}
 	})
 
-	flags := slices.Concat(s.Flags(), orderFile(t), strings.Fields("--stream orders --sub-stream invoices --idle-timeout 60s"))
+	flags := slices.Concat(s.Flags(), orderFile(t), strings.Fields("--stream orders --sub-stream invoices --idle-timeout 60s --allow-unchecked"))
 	start(t, append(flags, "--check")...).finish(t, 0)
 	r := runOnPath(t, flags, strings.Fields("--rate 100 --total 500 --warmup 100"))
 	t.Logf("valid: %t %q", r.Valid, r.Reasons)

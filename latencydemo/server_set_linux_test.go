@@ -198,7 +198,8 @@ func TestRunningContainerWithoutEnoughMemory(t *testing.T) {
 			`exec awk 'BEGIN { for (s = "x"; ; s = s s); }'`
 		port := fmt.Sprint(servertest.FreePort(t))
 		enginetest.Start(t, append(limited, "redis-server --port "+port+leaksUnderLoad)...)
-		r := recordAs(t, root, "--broker", "redis://127.0.0.1:"+port, "--system", "redis-streams", "--rate", "500", "--duration", "30s")
+		r := recordAs(t, root, "--broker", "redis://127.0.0.1:"+port, "--system", "redis-streams", "--rate", "500", "--duration", "30s",
+			"--allow-unchecked") // only root sees the disk
 		if want := "the server was killed for lack of memory: its container may use 64MiB"; r.Valid || r.Reasons[0] != want {
 			t.Errorf("reasons %q, want first %q", r.Reasons, want)
 		}

@@ -41,6 +41,8 @@ type Trial struct {
 	// Longest is the most time that the duration or the number of messages can take; a short automatic length may be missing.
 	// What expires on the server must outlast it.
 	Longest time.Duration
+	// Away is the most time for which the trial goes on while an outage keeps a subscriber from the server.
+	Away time.Duration
 	// WebSocket is true if the clients connect over WebSocket. See WebSocketSpeaker.
 	WebSocket bool
 
@@ -177,6 +179,8 @@ type Server struct {
 	Baseline *Baseline
 	// BesideTrials is set only for Survey. It says that other trials may subscribe to the same Streams meanwhile.
 	BesideTrials bool
+	// Admitting is what Admit calls. It is set only for Prepare on a server in use.
+	Admitting func(Look) error
 
 	// AdminTLS is what NewAdminPage needs to verify a page. It is also set if the clients use no TLS.
 	AdminTLS *tls.Config

@@ -23,8 +23,14 @@ type Preparer interface {
 // Inspector is an optional interface for a Driver that can ask a running server about itself.
 type Inspector interface {
 	// Inspect leaves out of the Facts whatever the server does not tell. An error ends the trial before it begins, so
-	// return one only if the server is unreachable or cannot run the trial.
+	// return one only if the server is unreachable or cannot run the trial. It must not publish; see Prober.
 	Inspect(ctx context.Context, t *Trial, s *Server) (Facts, error)
+}
+
+// Prober is an optional interface for a Driver that tests the user's server with messages. Even one can displace a message of others.
+type Prober interface {
+	// Probe is called once the Survey has let the load begin, and not on a path. An error ends the trial.
+	Probe(ctx context.Context, t *Trial, s *Server) error
 }
 
 // Facts is what a running server has told about itself. It holds no assumptions.

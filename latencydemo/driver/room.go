@@ -27,7 +27,18 @@ type Look struct {
 	Rooms []Room
 	// Doubts says what could not be asked. Each completes "the bench cannot rule out that", and ends with the reason, as in
 	// "the load fills the server's memory, because the user may not call INFO". See Told.OrDoubt.
+	// Any of them refuses the run, unless the user gives --allow-unchecked.
 	Doubts []string
+	// Remedies has the right or the setting that would settle a doubt, if one does, as "allow the user +info".
+	Remedies map[string]string
+}
+
+// Admit is for a step of Prepare that cannot wait for the Survey. It returns the refusal for the Doubts of look, unless the user accepts them.
+func (s *Server) Admit(look Look) error {
+	if s.Admitting == nil {
+		return nil
+	}
+	return s.Admitting(look)
 }
 
 // Room is something limited that the load takes up, such as a server's memory, or the length of a stream of the user's.

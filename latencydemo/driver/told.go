@@ -11,6 +11,7 @@ type Told[T any] struct {
 	value   T
 	known   bool
 	because string
+	remedy  string
 }
 
 // Known returns a value that the server has told.
@@ -18,6 +19,15 @@ func Known[T any](value T) Told[T] { return Told[T]{value: value, known: true} }
 
 // Unknown returns a fact without a value. The reason follows the word "because", as "the user may not call INFO".
 func Unknown[T any](because string) Told[T] { return Told[T]{because: because} }
+
+// Unless returns an unknown fact with the right or the setting that would make it known. See Look.Remedies.
+func (t Told[T]) Unless(remedy string) Told[T] {
+	t.remedy = remedy
+	return t
+}
+
+// Remedy returns what Unless was given, or "".
+func (t Told[T]) Remedy() string { return t.remedy }
 
 // Get returns the value, which means nothing unless it is known.
 func (t Told[T]) Get() (value T, known bool) { return t.value, t.known }
@@ -33,15 +43,31 @@ func (t Told[T]) WhyUnknown() string {
 // OrDoubt is Get. If the value is unknown, it also adds to look that harm cannot be ruled out.
 func (t Told[T]) OrDoubt(look *Look, harm string) (value T, known bool) {
 	if !t.known {
-		look.Doubt(harm, t.WhyUnknown())
+		look.DoubtUnless(harm, t.WhyUnknown(), t.remedy)
 	}
 	return t.Get()
 }
 
-// Doubt adds one of the Doubts, unless l has it. harm is as "the load fills the server's memory".
-func (l *Look) Doubt(harm, because string) {
-	if text := harm + ", because " + because; !slices.Contains(l.Doubts, text) {
-		l.Doubts = append(l.Doubts, text)
+// Doubt adds one of the Doubts that no right or setting settles, unless l has it. harm is as "the load fills the server's memory".
+func (l *Look) Doubt(harm, because string) { l.DoubtUnless(harm, because, "") }
+
+// DoubtUnless is Doubt with one of the Remedies.
+func (l *Look) DoubtUnless(harm, because, remedy string) {
+	text := harm + ", because " + because
+	l.Add(Look{Doubts: []string{text}, Remedies: map[string]string{text: remedy}})
+}
+
+// Add adds the rooms of another look, and those of its doubts that l lacks.
+func (l *Look) Add(other Look) {
+	l.Rooms = append(l.Rooms, other.Rooms...)
+	for _, doubt := range other.Doubts {
+		if slices.Contains(l.Doubts, doubt) {
+			continue
+		}
+		if l.Remedies == nil {
+			l.Remedies = map[string]string{}
+		}
+		l.Doubts, l.Remedies[doubt] = append(l.Doubts, doubt), other.Remedies[doubt]
 	}
 }
 

@@ -163,7 +163,7 @@ func TestStreamOnWhichOthersPublishIsRefused(t *testing.T) {
 			t.Run(name+", "+system.String(), func(t *testing.T) {
 				c, addr := tt.c, server.start(t)
 				c.System = system
-				keepPublishing(t, runplan.Spec{Case: c, External: &runplan.External{Addr: addr, Stream: tt.to}}, server.stranger)
+				keepPublishing(t, runplan.Spec{Case: c, AllowUnchecked: true, External: &runplan.External{Addr: addr, Stream: tt.to}}, server.stranger)
 				err := systemtest.Check(t, addr, "", c, systemtest.WithStream("orders"), func(s *runplan.Spec) { s.Path = tt.path })
 				systemtest.WantUsageError(t, err, "somebody else publishes to "+tt.to, tt.hint)
 			})
@@ -182,7 +182,7 @@ func TestRefusalBesideAWriterNamesTheTwin(t *testing.T) {
 	_, err = js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "orders", MaxMsgs: 1e6})
 	must(t, err)
 	c := workload.Case{System: workload.SystemJetStream}
-	keepPublishing(t, runplan.Spec{Case: c, External: &runplan.External{Addr: addr, Stream: "orders"}}, strangerOfNATS)
+	keepPublishing(t, runplan.Spec{Case: c, AllowUnchecked: true, External: &runplan.External{Addr: addr, Stream: "orders"}}, strangerOfNATS)
 	err = systemtest.Check(t, addr, "", c, systemtest.WithStream("orders"))
 	systemtest.WantUsageError(t, err, "somebody else publishes to orders", "its twin with --system-set max_msgs=1000000")
 }

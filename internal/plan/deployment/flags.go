@@ -19,6 +19,7 @@ type option struct {
 	help   string
 	field  func(*Target) *string
 	isPath bool
+	isBool bool     // the flag needs no value, and the field holds "true" or "false"
 	ofCase bool     // a factor, whose flag a latencydemo gets with its case
 	needs  []string // flags of which one must be given too
 	check  func(string) error
@@ -68,6 +69,10 @@ var options = []option{
 	{
 		name: "sub-stream", help: "`NAME` that subscribers read, behind your bridge or service",
 		field: func(t *Target) *string { return &t.SubStream }, needs: []string{"stream"}, check: notEmpty,
+	},
+	{
+		name: "allow-unchecked", help: "run although harm to the data of others cannot be ruled out",
+		field: func(t *Target) *string { return &t.AllowUnchecked }, isBool: true, needs: []string{"broker", "sub-broker"}, check: checkBool,
 	},
 	{
 		name: "serve", help: "`COMMAND` that starts a server: {port} {pprof} {dir} {cert} {key}",
@@ -156,6 +161,9 @@ func (t *Target) Declare(f *pflag.FlagSet) {
 			continue
 		}
 		f.Var(flagValue{o, t}, o.name, o.help)
+		if o.isBool {
+			f.Lookup(o.name).NoOptDefVal = "true"
+		}
 		if o.alias != "" {
 			f.Var(flagValue{o, t}, o.alias, o.help)
 			f.Lookup(o.alias).Hidden = true
@@ -170,7 +178,7 @@ type flagValue struct {
 }
 
 func (v flagValue) String() string { return *v.field(v.target) }
-func (v flagValue) Type() string   { return "text" }
+func (v flagValue) Type() string   { return phrase.Either(v.isBool, "bool", "text") }
 
 func (v flagValue) Set(text string) error {
 	if v.check != nil {
@@ -186,6 +194,13 @@ func (v flagValue) Set(text string) error {
 func notEmpty(text string) error {
 	if text == "" {
 		return errors.New("the value is empty")
+	}
+	return nil
+}
+
+func checkBool(text string) error {
+	if text != "true" && text != "false" {
+		return errors.New("want true or false")
 	}
 	return nil
 }

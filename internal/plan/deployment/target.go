@@ -38,6 +38,8 @@ type Target struct {
 	Stream    string `json:"stream,omitempty"`
 	SubStream string `json:"sub_stream,omitempty"` // makes SubBroker a server of its own; see FarServer
 
+	AllowUnchecked string `json:"allow_unchecked,omitempty"` // see Unchecked
+
 	// A server to start.
 	Build        string `json:"build,omitempty"`
 	Serve        string `json:"serve,omitempty"`
@@ -68,6 +70,17 @@ func (t Target) IsZero() bool { return reflect.ValueOf(t).IsZero() }
 
 // Running reports whether t names a server that runs already.
 func (t Target) Running() bool { return t.Broker != "" }
+
+// Unchecked reports whether the user accepts what the bench cannot rule out about the data of others.
+func (t Target) Unchecked() bool { return t.AllowUnchecked == "true" }
+
+// Resumed returns t with the --allow-unchecked of a command that resumes a session. That changes nothing of what is measured.
+func (t Target) Resumed(again Target) Target {
+	if t.Running() || t.SubBroker != "" {
+		t.AllowUnchecked = cmp.Or(again.AllowUnchecked, t.AllowUnchecked)
+	}
+	return t
+}
 
 // Dir returns the directory in which Build, Serve and Setup run: ServeDir, or that of the file. "" is the current one.
 func (t Target) Dir() string {
@@ -151,7 +164,7 @@ func (t Target) overriddenBy(flags Target) Target {
 		}
 	}
 	if flags.Serve != "" {
-		t.Broker, t.SubBroker, t.Admin, t.Pprof, t.CAFile, t.Pin, t.ServerName = "", "", "", "", "", "", ""
+		t.Broker, t.SubBroker, t.Admin, t.Pprof, t.CAFile, t.Pin, t.ServerName, t.AllowUnchecked = "", "", "", "", "", "", "", ""
 	}
 	inAddress := withoutCredentials(flags.Broker) != flags.Broker
 	if inAddress {
@@ -179,9 +192,12 @@ func (t Target) Args() []string {
 	t.File, t.Build = "", ""
 	var args []string
 	for _, o := range options {
-		if value := *o.field(&t); value != "" && !o.ofCase {
+		if value := *o.field(&t); value != "" && !o.ofCase && !o.isBool {
 			args = append(args, "--"+cmp.Or(o.alias, o.name), value)
 		}
+	}
+	if t.Unchecked() { // last, so that all others come in pairs
+		args = append(args, "--allow-unchecked")
 	}
 	return args
 }
@@ -199,6 +215,7 @@ func (t Target) WithoutSecrets() Target {
 // Restore undoes WithoutSecrets for a session that is resumed. It takes each masked value from again, the flags of the
 // command that resumes, or else from the target file. The value must be the stored one but for its secrets.
 func (t Target) Restore(again Target, environ []string) (Target, error) {
+	t = t.Resumed(again)
 	sources := []Target{again}
 	var fileErr error
 	if name := cmp.Or(again.File, t.File); name != "" {

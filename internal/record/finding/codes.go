@@ -208,7 +208,7 @@ var (
 	CodeRangesLeftOut = warning("ranges-left-out", BlameBench, "rely on the counts, which are complete")
 	// Closing the clients, or deleting what the run had created, failed.
 	CodeCleanUp = warning("clean-up", BlameBench, "check whether the run has left something on the server")
-	// The bench could not ask whether its load harms the other users of the server. The text says what is open, and why.
+	// The bench cannot tell whether its load harms the data of others, which refuses a run without `--allow-unchecked`. The text says what is open, and why.
 	CodeNotRuledOut = warning("not-ruled-out", BlameBench, "check that yourself, or let the bench ask the server")
 	// Something stays on the server, because others may need it or it cannot be shown to be the run's own.
 	CodeSpared = warning("spared", BlameBench, "delete it yourself if nobody needs it")

@@ -145,7 +145,7 @@ func briefly(t *testing.T, c workload.Case, server *runplan.External) {
 }
 
 func checkOnly(t *testing.T, c workload.Case, server *runplan.External) {
-	spec := runplan.Spec{Case: c, Stderr: os.Stderr}
+	spec := runplan.Spec{Case: c, Stderr: os.Stderr, AllowUnchecked: true} // as in trialtest.Try
 	aim(&spec, server)
 	p, err := target.Resolve(spec)
 	must(t, err)

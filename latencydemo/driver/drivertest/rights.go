@@ -10,6 +10,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
+	"felix/internal/small/phrase"
 	"felix/latencydemo/internal/trial"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/target"
@@ -38,8 +39,8 @@ type Endangered struct {
 }
 
 // NamesItsDoubts is the part of the contract that takes each right away in turn. A harmful load must then be refused or stopped in
-// time, or else both --check and the run must name a doubt that they do not have with that right. With all rights, a light run must
-// be complete with at most one doubt, and the harmful one must do no harm.
+// time, by --check and by the run alike. With --allow-unchecked, it may instead name a doubt that it does not have with that right.
+// With all rights, a light run must be complete with at most one doubt, and the harmful one must do no harm even with that flag.
 func NamesItsDoubts(t *testing.T, system string, rights Rights) {
 	const payload, few = 10_000, 32
 	c := workload.Case{System: registered(t, system), Payload: payload, Awake: workload.AwakeOff}
@@ -50,31 +51,37 @@ func NamesItsDoubts(t *testing.T, system string, rights Rights) {
 		t.Errorf("a light run with all rights has the doubts %q, want at most one", usual)
 	}
 	for _, right := range append([]string{""}, rights.Each...) {
-		t.Run("without "+cmp.Or(right, "nothing"), func(t *testing.T) {
-			e := rights.Without(t, right)
-			spec := runplan.Spec{Case: c, Sizes: runplan.Sizes{AllowUndersized: true}}
-			e.load(rights.TooMany)(&spec)
-			p, err := target.Resolve(spec)
-			must(t, err)
-			checked, checkErr := trial.Check(t.Context(), p)
-			r, err := trialtest.Try(t.Context(), c, e.load(rights.TooMany))
-			switch _, refused := errors.AsType[*cli.UsageError](err); {
-			case refused && checkErr != nil:
-				t.Logf("refused: %v", err)
-			case err != nil || checkErr != nil:
-				t.Fatalf("--check: %v; the run: %v; want both to be refused, or neither", checkErr, err)
-			case r.Findings.Reasons().Has(finding.CodeNoRoom):
-				t.Logf("stopped: %q", r.Reasons)
-			case right != "" && len(doubtsIn(checked.Others, usual)) > 0 && len(doubtsIn(r.AllFindings(), usual)) > 0:
-				t.Logf("doubted: %q", doubtsIn(checked.Others, usual))
-				return
-			default:
-				t.Errorf("the load went ahead; --check said %q, and the run %q", doubtsIn(checked.Others, nil), r.Warnings)
-			}
-			if !e.Intact(t) {
-				t.Error("the load has done harm")
-			}
-		})
+		for _, unchecked := range []bool{false, true} {
+			t.Run("without "+cmp.Or(right, "nothing")+phrase.Either(unchecked, ", unchecked", ""), func(t *testing.T) {
+				e := rights.Without(t, right)
+				harmful := func(s *runplan.Spec) {
+					e.load(rights.TooMany)(s)
+					s.AllowUnchecked = unchecked
+				}
+				spec := runplan.Spec{Case: c, Sizes: runplan.Sizes{AllowUndersized: true}}
+				harmful(&spec)
+				p, err := target.Resolve(spec)
+				must(t, err)
+				checked, checkErr := trial.Check(t.Context(), p)
+				r, err := trialtest.Try(t.Context(), c, harmful)
+				switch _, refused := errors.AsType[*cli.UsageError](err); {
+				case refused && checkErr != nil && (!unchecked || finding.CodeOf(err) != finding.CodeNotRuledOut):
+					t.Logf("refused: %v", err)
+				case err != nil || checkErr != nil:
+					t.Fatalf("--check: %v; the run: %v; want both to be refused, or neither, and no accepted doubt to refuse", checkErr, err)
+				case r.Findings.Reasons().Has(finding.CodeNoRoom):
+					t.Logf("stopped: %q", r.Reasons)
+				case unchecked && right != "" && len(doubtsIn(checked.Others, usual)) > 0 && len(doubtsIn(r.AllFindings(), usual)) > 0:
+					t.Logf("doubted: %q", doubtsIn(checked.Others, usual))
+					return
+				default:
+					t.Errorf("the load went ahead; --check said %q, and the run %q", doubtsIn(checked.Others, nil), r.Warnings)
+				}
+				if !e.Intact(t) {
+					t.Error("the load has done harm")
+				}
+			})
+		}
 	}
 }
 

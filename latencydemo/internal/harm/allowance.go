@@ -98,9 +98,15 @@ func (g *Guard) stop() {
 	p := g.tightest
 	why := fmt.Sprintf("before it could %s: %s has %s left, too little for what may be under way%s",
 		p.threat(), p.Name, p.amount(float64(p.Free)), p.caveat())
+	hint := p.hint(phrase.Either(p.Frees, "give a --rate that all readers can follow", "publish less, with --warmup and --total"))
 	switch {
 	case p.harmed():
 		why = "because " + p.Name + " was full"
+	case len(p.open) > 0:
+		why, hint = "because the bench cannot rule out that "+p.open[0].Text, p.open.hint()
+	case p.OnlyBench && p.err == nil:
+		why = "because it would turn " + p.Name + " over faster than the bench can look for the messages of others"
+		hint = p.hint("give a lower --rate and a smaller --batch") + "; or " + accept
 	case p.Unknown != "":
 		why = fmt.Sprintf("before it could %s: %s", p.threat(), p.whyUnknown())
 	case p.err != nil:
@@ -109,7 +115,7 @@ func (g *Guard) stop() {
 	g.allowed.Store(0)
 	g.stopped.Store(&cli.UsageError{
 		Err:  finding.CodeNoRoom.Errorf("no-room: %sthe load was stopped after %s, %s", p.Label, phrase.Count(g.taken.Load(), "message"), why),
-		Hint: p.hint(phrase.Either(p.Frees, "give a --rate that all readers can follow", "publish less, with --warmup and --total")),
+		Hint: hint,
 	})
 }
 
@@ -153,14 +159,17 @@ func (g *Guard) allowanceIn(p place) int64 {
 	switch {
 	case p.harmed():
 		return 0
-	case !p.limitsLoad():
+	case !p.limitsLoad() && (!p.OnlyBench || p.AllowUnchecked):
 		return unlimited
 	}
 	paidFor := p.counted(p.Age).reached
 	if g.load.Unconfirmed {
 		paidFor = max(p.counted(p.Age+socketTime).reached, p.counted(p.Age).delivered)
 	}
-	if p.FreedByDelivery && p.err == nil { // or else the figure would grow older without a bound
+	if p.OnlyBench {
+		return min(paidFor+p.turnsOverAfter(g.load.Batch), unlimited)
+	}
+	if p.FreedByDelivery && p.err == nil && len(p.open) == 0 { // or else the figure would grow older without a bound
 		paidFor = max(paidFor, g.deliveredSoFar())
 	}
 	return p.allowance(paidFor, g.load.Batch)

@@ -27,7 +27,7 @@ func (g *Guard) AwaitCounts(ctx context.Context) {
 			g.looking.Lock()
 			defer g.looking.Unlock()
 			for _, s := range overdue {
-				s.doubts = append(s.doubts, "the server has dropped messages of others, because it has told no count since the load")
+				s.doubts = append(s.doubts, Doubt{Label: s.Label, Text: "the server has dropped messages of others, because it has told no count since the load"})
 			}
 			return
 		}

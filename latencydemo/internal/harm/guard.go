@@ -60,7 +60,8 @@ func NewGuard(ctx context.Context, load Load, sites ...Site) *Guard {
 	return g
 }
 
-// Admit returns a *cli.UsageError if the load cannot fit. Otherwise it returns what the user should know before the load.
+// Admit returns a *cli.UsageError if the load cannot fit, or else for the doubts that the user has not accepted. Otherwise it returns
+// what the user should know before the load.
 func (g *Guard) Admit() (notices finding.Findings, err error) {
 	g.looking.Lock()
 	defer g.looking.Unlock()
@@ -70,7 +71,13 @@ func (g *Guard) Admit() (notices finding.Findings, err error) {
 				return nil, g.refusal(place{s, r})
 			}
 		}
-		notices = append(notices, s.notRuledOut()...)
+	}
+	for _, s := range g.sites {
+		accepted, err := s.allDoubts().Admit(s.AllowUnchecked)
+		if err != nil {
+			return nil, err
+		}
+		notices = append(notices, accepted...)
 	}
 	return notices, nil
 }
@@ -120,17 +127,6 @@ func (g *Guard) refusal(p place) error {
 	}
 }
 
-func (s *site) notRuledOut() (found finding.Findings) {
-	for _, doubt := range s.doubts {
-		found = append(found, finding.CodeNotRuledOut.Warning("%sthe bench cannot rule out that %s", s.Label, doubt))
-	}
-	if s.err != nil {
-		found = append(found, finding.CodeNotRuledOut.Warning(
-			"%sthe bench cannot rule out that the load harms others, because the server did not report its free memory or disk space: %v", s.Label, s.err))
-	}
-	return found
-}
-
 // Close takes a last look, and returns what the servers have counted since the first.
 func (g *Guard) Close(ctx context.Context) (found finding.Findings) {
 	g.stopWatching()
@@ -143,7 +139,7 @@ func (g *Guard) Close(ctx context.Context) (found finding.Findings) {
 				found = append(found, finding.CodeHarmed.Reason("harmed: %s%s", s.Label, r.harm()).Counting(r.Overflowed, 0))
 			}
 		}
-		found = append(found, s.notRuledOut()...)
+		found = append(found, s.allDoubts().warnings()...)
 	}
 	if g.waited >= time.Millisecond && g.Err() == nil {
 		found = append(found, finding.CodeNoRoom.Warning(

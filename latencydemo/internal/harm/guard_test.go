@@ -60,13 +60,9 @@ func TestAdmit(t *testing.T) {
 		{"no answer", told(func() (driver.Room, error) { return driver.Room{}, errors.New("timeout") }), Load{}, finding.CodeNotRuledOut},
 	} {
 		g := NewGuard(t.Context(), tt.load, Site{Survey: tt.survey})
-		notices, err := g.Admit()
+		_, err := g.Admit()
 		g.Close(t.Context())
-		got := finding.CodeOf(err)
-		if len(notices) > 0 {
-			got = notices[0].Code
-		}
-		if diff := cmp.Diff(tt.want, got); diff != "" {
+		if diff := cmp.Diff(tt.want, finding.CodeOf(err)); diff != "" {
 			t.Errorf("%s: %v (-want +got):\n%s", tt.name, err, diff)
 		}
 	}

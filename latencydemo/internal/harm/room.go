@@ -1,6 +1,6 @@
 // Package harm keeps a load from destroying what the other users of a server need. Drivers report the rooms of a server, and this
-// package alone decides: it refuses a load that cannot fit, stops one before a room is full, and reports what the server has counted
-// all the same. What may be deleted is decided in package remains.
+// package alone decides: it refuses a load that cannot fit or about which there is a doubt, stops one before a room is full, and reports
+// what the server has counted all the same. What may be deleted is decided in package remains.
 package harm
 
 import (
@@ -69,6 +69,16 @@ func (r *room) watchedEvery() int64 {
 		return unlimited
 	}
 	return max(fewest, r.messagesIn(r.Size)/looksPerTurn)
+}
+
+// turnsOverAfter returns half of the messages that push all others out of r, or a batch if that is more and does not. With no more
+// between two looks, a message of others is still there when the driver looks for it.
+func (r *room) turnsOverAfter(batch int64) int64 {
+	if !r.OnlyBench || r.Unknown != "" {
+		return unlimited
+	}
+	whole := int64(min(float64(r.Size)/max(r.PerMessage, r.MostPerMessage), unlimited))
+	return max(whole/2, min(batch, whole-1))
 }
 
 // need returns the least that a load takes of r.

@@ -3,6 +3,7 @@ package harm
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -15,6 +16,8 @@ type Site struct {
 	Label  string // begins all that is said about it, as "far end: "; may be ""
 	// Reached returns how many messages are known to have got there. If it is nil, those are the ones that are settled.
 	Reached func() int64
+	// AllowUnchecked says that the user accepts the doubts about this server.
+	AllowUnchecked bool
 }
 
 // site is a Site with what its looks have shown.
@@ -22,7 +25,8 @@ type site struct {
 	Site
 	rooms   []*room // in the order in which they were first told
 	byKey   map[roomKey]*room
-	doubts  []string
+	doubts  Doubts   // of all looks
+	open    Doubts   // of the latest look, unless the user accepts them
 	err     error    // of the latest look
 	history []moment // of the recent looks that have succeeded, the latest last
 }
@@ -66,15 +70,31 @@ func (s *site) look(ctx context.Context, settled, delivered int64, lacking func(
 		s.byKey[key] = newRoom(told)
 		s.rooms = append(s.rooms, s.byKey[key])
 	}
-	for _, doubt := range seen.Doubts {
+	s.open = nil
+	for _, doubt := range DoubtsIn(seen, s.Label) {
 		if !slices.Contains(s.doubts, doubt) {
 			s.doubts = append(s.doubts, doubt)
 		}
+		if !s.AllowUnchecked {
+			s.open = append(s.open, doubt)
+		}
+	}
+	if len(s.open) > 0 && len(s.history) > 0 { // as without an answer, the load gets no more than was shown to fit
+		return
 	}
 	s.history = append(s.history, now)
 	for len(s.history) > 1 && now.at.Sub(s.history[1].at) > oldest+socketTime {
 		s.history = s.history[1:]
 	}
+}
+
+// allDoubts adds to those of the looks that the latest has failed.
+func (s *site) allDoubts() Doubts {
+	if s.err == nil {
+		return s.doubts
+	}
+	text := fmt.Sprintf("the load harms others, because the server did not report its free memory or disk space: %v", s.err)
+	return append(slices.Clip(s.doubts), Doubt{s.Label, text, "try again when the server answers"})
 }
 
 // counted returns the messages that a figure of the latest look is sure to include, if it has the given age.
@@ -98,7 +118,9 @@ func (b bothEnds) Look(ctx context.Context) (driver.Look, error) {
 		return near, err
 	}
 	far, err := b.far.Look(ctx)
-	all := driver.Look{Rooms: slices.Clone(near.Rooms), Doubts: slices.Concat(near.Doubts, far.Doubts)}
+	var all driver.Look
+	all.Add(near)
+	all.Add(driver.Look{Doubts: far.Doubts, Remedies: far.Remedies})
 	for _, r := range far.Rooms {
 		i := slices.IndexFunc(near.Rooms, func(n driver.Room) bool { return n.Name == r.Name && n.WhenFull == r.WhenFull })
 		if i < 0 {

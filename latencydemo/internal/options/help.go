@@ -68,7 +68,7 @@ var flagGroups = []struct {
 	{"output", strings.Fields("limit report verbose json session dry-run version label out pprof diagnose trace-every trace-writes conn-stats")},
 	{"your own server: a running one, or with --system NAME one to start", strings.Fields(`broker target serve token tls-ca check
 		sub-broker broker-admin broker-pprof stream sub-stream tenant namespace user token-env creds nkey tls-cert tls-key tls-pin
-		server-name build serve-dir ready-timeout remove`)},
+		server-name build serve-dir ready-timeout allow-unchecked remove`)},
 	{"several machines, with the word cluster; --token FILE has the secret that all ranks share",
 		strings.Fields("coordinator rank size roles host join-timeout")},
 	{"repeating and comparing", strings.Fields("trials against pairs same-process no-wait")},

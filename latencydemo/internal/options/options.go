@@ -176,5 +176,7 @@ func (o *Options) Spec(args []string, stderr io.Writer) runplan.Spec {
 		Cluster:  o.cluster,
 		Args:     args,
 		Stderr:   stderr,
+
+		AllowUnchecked: o.Target.Unchecked(),
 	}
 }

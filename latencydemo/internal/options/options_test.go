@@ -22,19 +22,20 @@ import (
 
 // given holds the parsed flags as the rest of the program gets them.
 type given struct {
-	Build    string
-	Check    bool
-	Remove   string
-	Hold     bool
-	Report   bool
-	Limits   string
-	Case     workload.Case
-	Sizes    runplan.Sizes
-	External *runplan.External
-	Path     *runplan.Path
-	Login    runplan.Login
-	Cluster  *runplan.Cluster
-	YAML     string
+	Build     string
+	Check     bool
+	Remove    string
+	Hold      bool
+	Unchecked bool
+	Report    bool
+	Limits    string
+	Case      workload.Case
+	Sizes     runplan.Sizes
+	External  *runplan.External
+	Path      *runplan.Path
+	Login     runplan.Login
+	Cluster   *runplan.Cluster
+	YAML      string
 	JSONOut, OutDir, Session, Label,
 	Admin string
 	DryRun, Version, Verbose, SameProcess, NoWait, Diagnose bool
@@ -50,7 +51,7 @@ func (o *Options) given() given {
 		JSONOut: o.JSONOut, OutDir: o.OutDir, Session: o.Session, DryRun: o.DryRun, Version: o.Version, Verbose: o.Verbose,
 		Label:       string(o.Label),
 		SameProcess: o.SameProcess, NoWait: o.NoWait, Diagnose: o.diagnose, Repeat: o.Repeat, Pairs: o.Pairs, Against: o.Against, Pprof: o.pprof,
-		Serve: o.serve, Login: o.login, Path: o.path,
+		Serve: o.serve, Login: o.login, Path: o.path, Unchecked: o.Spec(nil, nil).AllowUnchecked,
 	}
 	if o.external != nil {
 		x := *o.external
@@ -217,6 +218,7 @@ func flagRows(t *testing.T) []flagRow {
 		{"tls-cert", ca, serve, func(g *given) { g.Login.CertPEM, g.Login.KeyPEM = []byte("PEM"), []byte("PEM") }},
 		{"tls-key", token, append(serve, "--tls-cert", ca), func(g *given) { g.Login.KeyPEM = []byte("secret\n") }},
 		{"broker", "127.0.0.1:9", external, func(g *given) { g.External.Addr = "127.0.0.1:9" }},
+		{"allow-unchecked", "true", external, func(g *given) { g.Unchecked = true }},
 		{"broker-pprof", "perf", external, func(g *given) { g.External.Pprof = "perf" }},
 		{"tenant", "t9", external, func(g *given) { g.External.Tenant = "t9" }},
 		{"namespace", "n9", external, func(g *given) { g.External.Namespace = "n9" }},

@@ -75,6 +75,6 @@ func farServerOf(args, environ []string) (*runplan.FarServer, error) {
 	}
 	return &runplan.FarServer{
 		System: p.Case.System, SystemSet: p.Case.SystemSet,
-		External: p.External, Login: p.Login, Remains: p.Remains, ReadyTimeout: p.Serve.ReadyTimeout,
+		External: p.External, Login: p.Login, Remains: p.Remains, ReadyTimeout: p.Serve.ReadyTimeout, AllowUnchecked: p.AllowUnchecked,
 	}, nil
 }

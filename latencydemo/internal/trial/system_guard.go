@@ -3,6 +3,7 @@ package trial
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"felix/internal/cli/failures"
 	"felix/internal/record/finding"
 	"felix/internal/small/optional"
+	"felix/latencydemo/internal/harm"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/target"
 	"felix/latencydemo/internal/trial/target/sut"
@@ -38,25 +40,36 @@ func (s *system) admitLoad(ctx context.Context) (err error) {
 
 // check refuses a server through which no message passes, and a stream to which others publish.
 func (s *system) check(ctx context.Context) (err error) {
-	s.checked, err = target.Check(ctx, s.sides.plan, s.access)
+	if prober, ok := s.target.(sut.Prober); ok {
+		if err := prober.Probe(ctx, s.access); err != nil {
+			return err
+		}
+	}
+	s.checked, err = target.Check(ctx, s.sides.plan, s.access, s.admitUnheard)
 	if finding.CodeOf(err) == finding.CodeOthersPublish {
 		return &cli.UsageError{Err: err, Hint: s.wayOut()}
 	}
-	if s.checked.Unheard == nil || err != nil {
-		return err
-	}
-	var doubts []string
+	return err
+}
+
+// admitUnheard decides on a load whose stream the bench cannot listen to. That the server may discard it harms nobody.
+func (s *system) admitUnheard(why error) error {
+	p := s.sides.plan
+	var harms []string
 	if s.access.Exclusive {
-		doubts = append(doubts, "that others publish to "+s.access.StreamName(0))
+		harms = append(harms, "others publish to "+s.access.StreamName(0))
 	}
-	if s.sides.plan.Path == nil {
-		doubts = append(doubts, "that the server discards the load")
+	if p.Path == nil {
+		harms = append(harms, "the server discards the load")
 	}
-	doubt := finding.CodeNotRuledOut.Warning("the bench cannot rule out %s, because it could not listen: %v",
-		strings.Join(doubts, " or "), s.checked.Unheard)
-	s.notices = append(s.notices, doubt)
-	s.sides.log.Add(doubt)
-	return nil
+	doubt := harm.Doubt{Text: fmt.Sprintf("%s, because it could not listen: %v", strings.Join(harms, " or that "), why)}
+	if optional.OrZero(s.access.Prepared).Facts.NoListening == "" {
+		doubt.Remedy = "let the user read " + s.access.StreamName(0)
+	}
+	notices, err := harm.Doubts{doubt}.Admit(p.AllowUnchecked || !s.access.Exclusive)
+	s.notices = append(s.notices, notices...)
+	s.sides.log.Add(notices...)
+	return err
 }
 
 // wayOut is the hint for a stream to which others publish.

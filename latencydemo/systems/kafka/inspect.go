@@ -77,6 +77,9 @@ func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	addTopicFacts(facts.Set, t, configs)
 	facts.Set[factFileSystem] = fileSystem(s, len(metadata.Brokers))
 	facts.Warnings = append(warnings(t, s, facts.Set), sizeWarnings(t, s, configs)...)
+	if id := t.Set[setClientID]; t.InUse && id != usualClientID {
+		facts.Warnings = append(facts.Warnings, "the load may use up the quota of other clients named "+id)
+	}
 	if members, partitions := t.Case.Members(), len(metadata.Topics[s.Streams[0]].Partitions); members > partitions {
 		remedy := phrase.Either(t.End == driver.FarEnd, "give the topic more", "raise --partitions")
 		facts.Warnings = append(facts.Warnings, fmt.Sprintf("%d of %d members of a group get no partition: %s", members-partitions, members, remedy))

@@ -3,7 +3,6 @@ package kafka
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math"
 	"slices"
 	"strconv"
@@ -14,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"felix/internal/plan/workload"
-	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
 )
@@ -25,7 +23,7 @@ type survey struct {
 	trial  *driver.Trial
 	server *driver.Server
 	topics map[string]*surveyedTopic
-	doubts []string // that hold for the whole run
+	always driver.Look // the doubts that hold for the whole run
 
 	disks    disks
 	retained []*retainedTopic
@@ -55,9 +53,6 @@ func (system) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (dr
 		return nil, err
 	}
 	v := &survey{cluster: c, trial: t, server: s, topics: map[string]*surveyedTopic{}}
-	if id := t.Set[setClientID]; id != usualClientID {
-		v.doubts = append(v.doubts, "the load uses up the quota of other clients named "+id+", because Kafka does not list its clients")
-	}
 	if err := v.readTopics(ctx); err != nil {
 		v.Close()
 		return nil, err
@@ -80,7 +75,10 @@ func (v *survey) readTopics(ctx context.Context) error {
 	if err != nil && !isDenied(err) && !v.lacks(ctx, kmsg.DescribeConfigs) {
 		return err
 	}
-	untold := phrase.Either(isDenied(err), "the user may not describe its configuration", "the server does not tell its configuration")
+	untold, right := "the server does not tell its configuration", ""
+	if isDenied(err) {
+		untold, right = "the user may not describe its configuration", "allow the user DescribeConfigs on the topic"
+	}
 	configOf := map[string]kadm.ResourceConfig{}
 	for _, config := range configs {
 		configOf[config.Name] = config
@@ -92,8 +90,8 @@ func (v *survey) readTopics(ctx context.Context) error {
 		isOnlyCompacted := isCompacted(config) && !strings.Contains(property(config, "cleanup.policy"), "delete")
 		retained := &retainedTopic{surveyedTopic: v.topics[name], hint: clients.WayOut(v.trial, twinOf(metadata.Topics[name], config)...)}
 		if v.server.StreamsNamed && property(config, "retention.bytes") == "" {
-			retained.untold = untold
-			v.doubts = append(v.doubts, "the load pushes out or replaces messages of others in a named topic, because "+untold)
+			retained.untold, retained.hint = untold, strings.TrimSuffix(retained.hint+"; or "+right, "; or ")
+			v.always.DoubtUnless("the load pushes out or replaces messages of others in a named topic", untold, right)
 		}
 		if v.server.StreamsNamed && (retained.untold != "" || retained.maxBytes != unlimited && !isOnlyCompacted) {
 			if err := v.findOwners(ctx, retained); err != nil {
@@ -104,13 +102,12 @@ func (v *survey) readTopics(ctx context.Context) error {
 			}
 		}
 		if ageMs := v.topics[name].maxAgeMs; v.server.StreamsNamed && ageMs < math.MaxInt32 && !isOnlyCompacted {
-			v.doubts = append(v.doubts, clients.ExpiryDoubt("topic "+name, "retention.ms", time.Duration(ageMs)*time.Millisecond)...)
+			clients.DoubtExpiry(&v.always, v.trial, "topic "+name, "retention.ms", time.Duration(ageMs)*time.Millisecond)
 		}
 		if isCompacted(config) { // Inspect has refused any but a far end
-			v.doubts = append(v.doubts, fmt.Sprintf("the load replaces messages in the compacted topic %s, because the path chooses their keys", name))
+			v.always.Doubt("the load replaces messages in the compacted topic "+name, "the path chooses their keys")
 		}
 	}
-	v.doubts = phrase.Distinct(v.doubts)
 	v.disks = newDisks(metadata, v.topics, limited)
 	v.disks.faultPlanned = workload.Has(&v.trial.Case, workload.PlannedOutage)
 	return nil
@@ -156,10 +153,10 @@ func mostStoredBytes(c *driver.Case) int {
 }
 
 func (v *survey) Look(ctx context.Context) (look driver.Look, err error) {
-	look.Doubts = slices.Clone(v.doubts)
+	look.Add(v.always)
 	sizes, err := v.disks.look(ctx, v.cluster, &look)
 	if err != nil && len(v.retained) > 0 { // their limits must hold all the same
-		look.Doubt("the load fills a disk of the server", "no broker has described its log directories")
+		look.DoubtUnless(fillsDisk, "no broker has described its log directories", awaitBrokers)
 		err = nil
 	}
 	for _, topic := range v.retained {

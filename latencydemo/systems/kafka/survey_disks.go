@@ -21,7 +21,7 @@ type disks struct {
 	volumes []*volume
 	byDir   map[logDir]*volume
 	placed  map[replica]bool
-	unasked string // why the server will never tell
+	unasked driver.Look // has a doubt if the server will never tell
 
 	faultPlanned bool // a silent broker is then taken to be down
 
@@ -30,6 +30,8 @@ type disks struct {
 	all, few kadm.TopicsSet
 	replicas int
 }
+
+const fillsDisk, awaitBrokers = "the load fills a disk of the server", "try again when all brokers answer"
 
 type logDir struct {
 	broker int32
@@ -78,24 +80,22 @@ func newDisks(metadata kadm.Metadata, topics map[string]*surveyedTopic, sized []
 
 // look adds a room for each volume. It returns the sizes of the replicas that it has asked for, as far as the server tells them.
 func (d *disks) look(ctx context.Context, c *cluster, look *driver.Look) (replicaSizes, error) {
-	const harm = "the load fills a disk of the server"
 	dirs, err := d.describe(ctx, c)
-	if d.unasked != "" {
-		look.Doubt(harm, d.unasked)
+	if look.Add(d.unasked); d.unasked.Doubts != nil {
 		return nil, nil
 	}
 	if len(dirs) == 0 && err != nil {
 		return nil, err
 	}
 	if err != nil && !d.faultPlanned || len(dirs.Sorted()) == 0 {
-		look.Doubt(harm, "a broker has not described its log directories")
+		look.DoubtUnless(fillsDisk, "a broker has not described its log directories", awaitBrokers)
 	}
 	sizes := replicaSizes{}
 	for _, dir := range dirs.Sorted() {
 		if dir.Err != nil { // it is offline, and takes no load
 			continue
 		}
-		_, measured := usableIn(dir).OrDoubt(look, harm)
+		_, measured := usableIn(dir).OrDoubt(look, fillsDisk)
 		dir.Topics.Each(func(p kadm.DescribedLogDirPartition) {
 			if at := (replica{partitionID{p.Topic, p.Partition}, dir.Broker}); !p.IsFuture && d.topics[p.Topic] != nil {
 				if sizes[at] = driver.Known(p.Size); measured {
@@ -111,7 +111,7 @@ func (d *disks) look(ctx context.Context, c *cluster, look *driver.Look) (replic
 }
 
 func (d *disks) describe(ctx context.Context, c *cluster) (kadm.DescribedAllLogDirs, error) {
-	if d.unasked != "" {
+	if d.unasked.Doubts != nil {
 		return nil, nil
 	}
 	partitions := d.few
@@ -121,9 +121,9 @@ func (d *disks) describe(ctx context.Context, c *cluster) (kadm.DescribedAllLogD
 	dirs, err := describeLogDirs(ctx, c, slices.Collect(maps.Keys(d.hosts)), partitions)
 	switch {
 	case isDenied(err):
-		d.unasked = "the user may not describe the cluster"
+		d.unasked.DoubtUnless(fillsDisk, "the user may not describe the cluster", "allow the user Describe on the cluster")
 	case err != nil && len(dirs) == 0 && len(d.placed) == 0 && c.lacks(ctx, kmsg.DescribeLogDirs):
-		d.unasked = "it does not describe its log directories"
+		d.unasked.Doubt(fillsDisk, "it does not describe its log directories")
 	}
 	return dirs, err
 }

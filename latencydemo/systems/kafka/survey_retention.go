@@ -127,10 +127,10 @@ func (t *retainedTopic) room(ctx context.Context, v *survey, sizes replicaSizes,
 		return room, err
 	}
 	size, sized := fullest.Get()
-	// To read is a load too. Unless the topic is an end of a path, the subscribers notice a message of others.
-	if near := t.untold != "" || !sized || size > t.maxBytes/2; near && !t.others && v.trial.End != driver.BothEnds {
+	// To read is a load too. Where the topic has subscribers of the trial, they notice a message of others.
+	if near := t.untold != "" || !sized || size > t.maxBytes/2; near && !t.others && (v.trial.End != driver.BothEnds || !v.trial.Subscribes()) {
 		if err := t.search(ctx, v.server, logs); isDenied(err) {
-			look.Doubt("the load pushes out what others write to topic "+t.Topic+" during the run", "the user may not read that topic")
+			look.DoubtUnless("the load pushes out what others write to topic "+t.Topic+" during the run", "the user may not read that topic", "allow the user Read on the topic")
 		} else if err != nil {
 			return room, err
 		}

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -70,6 +71,7 @@ func (n *neighbour) testRoomsOfTopics(t *testing.T) {
 		before, then      written
 		committed         int64
 		end               driver.End
+		alone             bool // the load has no subscribers
 		want              []topicRoom
 	}{
 		{topic: "unlimited", properties: "retention.bytes=-1", before: written{{theirs, 1}}},
@@ -78,6 +80,7 @@ func (n *neighbour) testRoomsOfTopics(t *testing.T) {
 		{topic: "only-ours", before: written{{ours, 100}}, then: written{{ours, 200}}, want: []topicRoom{{FreeMB: 1, OnlyBench: true}}},
 		{topic: "theirs-among-ours", before: written{{ours, 150}, {theirs, 1}, {ours, 49}}, want: []topicRoom{{FreeMB: 2}}},
 		{topic: "theirs-come-late", end: driver.FarEnd, then: written{{ours, 250}, {theirs, 1}, {ours, 49}}, want: []topicRoom{{FreeMB: 1}}},
+		{topic: "theirs-come-unheard", alone: true, then: written{{ours, 250}, {theirs, 1}, {ours, 49}}, want: []topicRoom{{FreeMB: 1}}},
 		{
 			topic: "overfilled", properties: "segment.bytes=50000000", before: written{{theirs, 100}}, then: written{{theirs, 302}},
 			want: []topicRoom{{Overflowed: 1}},
@@ -94,7 +97,9 @@ func (n *neighbour) testRoomsOfTopics(t *testing.T) {
 				n.commit(t, "fast", tt.topic, tt.committed)
 			}
 			trial := trialOf(t, caseWith(t, ""))
-			trial.End = tt.end
+			if trial.End = tt.end; tt.alone {
+				trial.Case.NoSubscribers, trial.Case.Fanout = true, 0
+			}
 			look := surveyOf(t, trial, n.prepare(t, trial, tt.topic))
 			look()
 			write(tt.then)
@@ -251,14 +256,24 @@ func TestDoubtsOfAgeAndName(t *testing.T) {
 		{"minute", "retention.ms=60000", "", []string{
 			"messages of others expire in topic minute while their readers are busy with the load, because its retention.ms is 1m0s",
 		}},
-		{"named", "retention.ms=-1", "client_id=billing", []string{
-			"the load uses up the quota of other clients named billing, because Kafka does not list its clients",
-		}},
+		{"named", "retention.ms=-1", "client_id=billing", nil}, // a quota costs no data
 	} {
 		n.addTopic(t, tt.topic, 1, "retention.bytes=-1 "+tt.properties)
 		trial := trialOf(t, caseWith(t, tt.settings))
 		if diff := cmp.Diff(tt.want, surveyOf(t, trial, n.prepare(t, trial, tt.topic))().Doubts, cmpopts.EquateEmpty()); diff != "" {
 			t.Errorf("%s (-want +got)\n%s", tt.topic, diff)
 		}
+	}
+}
+
+func TestSharedClientIDIsAWarning(t *testing.T) {
+	t.Parallel()
+	_, n := startFake(t)
+	n.addTopic(t, "orders", 1, "retention.bytes=-1")
+	trial := trialOf(t, caseWith(t, "client_id=billing"))
+	trial.InUse = true
+	facts, err := system{}.Inspect(t.Context(), trial, n.prepare(t, trial, "orders"))
+	if want := "the load may use up the quota of other clients named billing"; err != nil || !slices.Contains(facts.Warnings, want) {
+		t.Errorf("warnings %q, %v; want %q", facts.Warnings, err, want)
 	}
 }

@@ -160,3 +160,41 @@ func TestMQTTBesideADevice(t *testing.T) {
 		})
 	}
 }
+
+// A valid run with the account that the manual recommends cost an offline session all its later messages.
+func TestMQTTDoubtsRefuseTheRun(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	const account = allTopics + "user bench\ntopic "
+	for name, tt := range map[string]struct {
+		acl, filter   string
+		c             workload.Case
+		refusal, hint string
+	}{
+		"an offline session":       {account + "readwrite bench/#", "#", workload.Case{}, "crowds out", "nobody else subscribes"},
+		"an assumed limit":         {account + "readwrite bench/#\ntopic read $SYS/#", "#", workload.Case{}, "offline session", "nobody else subscribes"},
+		"a device's account":       {account + "write bench/#", "orders", workload.Case{NoSubscribers: true}, "others publish", "let the user read bench/x"},
+		"no right to the topic":    {account + "readwrite other/#", "orders", workload.Case{}, "topic bench/x", "allow the user to read and write"},
+		"sessions of other topics": {acl: account + "readwrite bench/#", filter: "orders"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			addr := mqtt.StartMosquitto(t, "", tt.acl).Addr
+			addDevice(t, addr, tt.filter).Close()
+			r, err := trialtest.Try(t.Context(), tt.c, func(s *runplan.Spec) {
+				*s = specOn(addr, tt.c)
+				s.Login.Token = "bench:pw"
+				systemtest.WithStream("bench/x")(s)
+				trialtest.Checked(s)
+			})
+			if tt.refusal == "" {
+				systemtest.WantOutcome(t, r, err, systemtest.Complete)
+			} else {
+				systemtest.WantUsageError(t, err, tt.refusal, tt.hint)
+			}
+			if !deviceGetsOrder(t, addr) {
+				t.Error("the device has lost a message")
+			}
+		})
+	}
+}

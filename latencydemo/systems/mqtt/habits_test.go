@@ -63,7 +63,7 @@ func TestMQTTHabitsOneByOne(t *testing.T) {
 func specOn(addr string, c workload.Case) runplan.Spec {
 	c.System, c.Topology, c.SystemSet = workload.SystemMQTT, workload.TopologyExternal, runplan.WithTLSOff(c.SystemSet)
 	return runplan.Spec{
-		Case: c, External: &runplan.External{Addr: addr, Stream: runplan.OwnStream},
+		Case: c, External: &runplan.External{Addr: addr, Stream: runplan.OwnStream}, AllowUnchecked: true, // as in trialtest.Try
 		Sizes: runplan.Sizes{Total: 30, AllowUndersized: true, IdleTimeout: time.Minute},
 	}
 }

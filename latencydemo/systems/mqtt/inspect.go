@@ -112,8 +112,7 @@ func (in *inspection) retained(ctx context.Context, topic string) (string, error
 	return m.payload, nil
 }
 
-// Inspect implements driver.Inspector. It reads the limits in CONNACK and mosquitto's version. On the user's server it also
-// checks that messages can be published and, if the load has subscribers, received.
+// Inspect implements driver.Inspector. It reads the limits in CONNACK and mosquitto's version.
 func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Facts, error) {
 	var facts driver.Facts
 	if i := slices.IndexFunc(s.Streams, func(topic string) bool { return strings.ContainsAny(topic, "+#") }); i >= 0 {
@@ -142,11 +141,6 @@ func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	if err := in.limits.check(t, s.Streams); err != nil {
 		return facts, withHint(err)
 	}
-	if t.UsersServer && t.End == driver.BothEnds {
-		if err := checkTopics(ctx, t, s); err != nil {
-			return facts, withHint(err)
-		}
-	}
 	if workload.Has(&t.Case, workload.PausedSubscribers) { // not in Prepare, since a server that refuses the trial gets none
 		listSessions(t, s)
 	}
@@ -159,11 +153,12 @@ func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	return facts, err
 }
 
-// checkTopics shares the topics among several connections, because Nagle's algorithm on the server delays each check by 40 ms.
+// Probe implements driver.Prober. It checks that messages can be published and, if the load has subscribers, received. It shares the
+// topics among several connections, because Nagle's algorithm on the server delays each check by 40 ms.
 // A connection has one check at a time: a server of MQTT 3.1.1 refuses by hanging up, and does not say what it has refused.
-func checkTopics(ctx context.Context, t *driver.Trial, s *driver.Server) error {
+func (system) Probe(ctx context.Context, t *driver.Trial, s *driver.Server) error {
 	shares := slices.Collect(slices.Chunk(s.Streams, 1+(len(s.Streams)-1)/clients.ChecksAtOnce))
-	return clients.ForEach(ctx, len(shares), clients.ChecksAtOnce, func(ctx context.Context, i int) error {
+	return withHint(clients.ForEach(ctx, len(shares), clients.ChecksAtOnce, func(ctx context.Context, i int) error {
 		in, err := dialInspection(ctx, t, s)
 		if err != nil {
 			return err
@@ -181,7 +176,7 @@ func checkTopics(ctx context.Context, t *driver.Trial, s *driver.Server) error {
 			}
 		}
 		return nil
-	})
+	}))
 }
 
 // checkTopic repeats a marker until it comes through the first topic of a stream. A server says nothing when it discards one with

@@ -68,7 +68,7 @@ func TestMQTTChecksTopicsConcurrently(t *testing.T) {
 		s.Streams = append(s.Streams, fmt.Sprint("topic-", i))
 	}
 	trial := &driver.Trial{Case: workload.Case{Acks: workload.AcksNone, SubConns: 500}, Set: map[string]string{setVersion: "3.1.1"}}
-	if err := checkTopics(t.Context(), trial, s); err != nil || probed.Load() != 500 {
+	if err := (system{}).Probe(t.Context(), trial, s); err != nil || probed.Load() != 500 {
 		t.Errorf("%d of 500 topics were checked: %v", probed.Load(), err)
 	}
 }

@@ -2,10 +2,13 @@ package mqtt
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"strconv"
 	"time"
+
+	"github.com/eclipse/paho.golang/packets"
 
 	"felix/internal/plan/workload"
 	"felix/internal/small/phrase"
@@ -29,6 +32,8 @@ type survey struct {
 }
 
 var nobody, somebody = driver.Known[int64](0), driver.Known[int64](1)
+
+const otherTopic = "name a topic with --stream to which nobody else subscribes"
 
 // Survey implements driver.Surveyor.
 func (system) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Survey, error) {
@@ -62,13 +67,14 @@ func (v *survey) askSubscribed(ctx context.Context) driver.Told[int64] {
 	}
 	return clients.CountSubscribers(&t, v.node, '/', func(topic string) driver.Told[int64] {
 		in.unmatched.Store(false)
-		switch err := in.probe(ctx, topic); {
-		case err == nil && in.unmatched.Load():
+		err := in.probe(ctx, topic)
+		switch refusal, refused := errors.AsType[*refusalError](err); {
+		case err == nil && in.unmatched.Load(), refused && refusal.code == packets.PubackNotAuthorized: // which Probe then reports
 			return nobody
 		case err == nil && isMosquitto(&t):
 			return somebody
 		}
-		return untold
+		return untold.Unless(phrase.Either(err == nil, otherTopic+", if the server tells that, as mosquitto does", ""))
 	})
 }
 
@@ -113,8 +119,8 @@ func (v *survey) Look(ctx context.Context) (look driver.Look, _ error) {
 	if v.subscribed == nobody {
 		return look, nil
 	}
-	look.Doubt("the load crowds out the messages of another subscriber of "+v.node.Streams[0], v.whyUnseen())
-	const otherTopic = "name a topic with --stream to which nobody else subscribes"
+	remedy := phrase.Either(v.subscribed == somebody, otherTopic, v.subscribed.Remedy())
+	look.DoubtUnless("the load crowds out the messages of another subscriber of "+v.node.Streams[0], v.whyUnseen(), remedy)
 	if v.drops != nil {
 		dropped, age, err := v.dropped(ctx)
 		if err != nil {

@@ -1,6 +1,7 @@
 package nats_test
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -13,10 +14,12 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"felix/internal/cli"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/trial/role"
+	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/trialtest"
 	"felix/latencydemo/systems/internal/systemtest"
 )
@@ -24,7 +27,8 @@ import (
 func TestFewDrawnStreamsKeepTheirMessages(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
-	tryDrawnStreams(t, newestRelease, 0, 1, 2, 3, 41) // the last batch of 41 takes over half of the room that is left
+	// The last batch of 41 takes over half of the room that is left. In 77 and 93, the preparation itself would do the harm.
+	tryDrawnStreams(t, newestRelease, 0, 1, 2, 3, 41, 77, 93)
 }
 
 func TestDrawnStreamsKeepTheirMessages(t *testing.T) {
@@ -37,12 +41,14 @@ func TestDrawnStreamsKeepTheirMessages(t *testing.T) {
 	t.Run(string(oldRelease), func(t *testing.T) { tryDrawnStreams(t, oldRelease, seeds...) })
 }
 
-// tryDrawnStreams draws a user's streams and a load for each seed. Its oracle is that every message of the user is still there,
+// tryDrawnStreams draws a user's streams, the rights of the bench and a load for each seed. Its oracle is that every message of the user is still there,
 // read or not, and that an offline push consumer has delivered none.
 func tryDrawnStreams(t *testing.T, version release, seeds ...uint64) {
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			server := version.start(t)
+			account := rand.New(rand.NewPCG(seed, 1))
+			denied := deniedRights[account.IntN(len(deniedRights))]
+			server := version.start(t, withRights(denied))
 			d := &drawing{owner: server.owner, Rand: rand.New(rand.NewPCG(seed, 0)), server: server, release: version, front: server.usersNATS}
 			c := d.inhabit(fmt.Sprint("s", seed))
 			total, mustRun := d.loadSize()
@@ -50,10 +56,22 @@ func tryDrawnStreams(t *testing.T, version release, seeds ...uint64) {
 				c.Batch = 1
 			}
 			total -= total % int64(c.Batch)
-			d.tryDeliverySubject(c)
-			r, err := d.front.try(c, loadOf(d.streams[0].name+".in", total))
-			switch {
-			case err != nil && (mustRun || finding.CodeOf(err) != finding.CodeNoRoom):
+			c.NoSubscribers = account.IntN(3) == 0
+			t.Logf("system %s; denied: %q; no subscribers: %t", c.System, denied, c.NoSubscribers)
+			d.tryDeliverySubject(c, denied == "")
+			load := loadOf(d.streams[0].name+".in", total)
+			aim := checkedAsBench(load)
+			if d.twist == unknownField && denied == "" { // its proxy hides the server's disk
+				aim = load
+			}
+			r, err := d.front.try(c, aim)
+			if finding.CodeOf(err) == finding.CodeNotRuledOut && denied == "" && c.System == workload.SystemNATS {
+				systemtest.WantUsageError(t, err, "a slow subscriber of", "leave out --stream") // which no right settles
+				r, err = d.front.try(c, load)
+			}
+			_, refused := errors.AsType[*cli.UsageError](err)
+			switch mustRun = mustRun && denied == ""; {
+			case err != nil && (mustRun || !refused || denied == "" && finding.CodeOf(err) != finding.CodeNoRoom):
 				t.Errorf("%d messages: %v", total, err)
 			case err != nil:
 				t.Logf("refused %d messages: %v", total, err)
@@ -72,6 +90,21 @@ func tryDrawnStreams(t *testing.T, version release, seeds ...uint64) {
 				}
 			}
 		})
+	}
+}
+
+// deniedRights are what the bench's account may not do.
+var deniedRights = []string{
+	"", "", "", "", "", "", `publish {deny: "$JS.API.>"}`, `subscribe {deny: ">"}`, `publish {deny: "$JS.API.INFO"}`,
+	`publish {deny: "$JS.API.STREAM.LIST"}`, `publish {deny: "$JS.API.STREAM.INFO.*"}`, `publish {deny: "$JS.API.CONSUMER.LIST.*"}`,
+	`publish {deny: ["$JS.API.STREAM.MSG.GET.*", "$JS.API.CONSUMER.CREATE.>"]}`,
+}
+
+func checkedAsBench(edit func(*runplan.Spec)) func(*runplan.Spec) {
+	return func(spec *runplan.Spec) {
+		asBench(spec)
+		trialtest.Checked(spec)
+		edit(spec)
 	}
 }
 
@@ -390,10 +423,12 @@ func (d *drawing) consume(consumer jetstream.Consumer, n int, habit string, maxD
 }
 
 // tryDeliverySubject aims a load at the subject of each push consumer.
-func (d *drawing) tryDeliverySubject(c workload.Case) {
+func (d *drawing) tryDeliverySubject(c workload.Case, fullRights bool) {
 	for _, consumer := range d.pushing {
-		_, err := d.front.try(c, loadOf(consumer.CachedInfo().Config.DeliverSubject, int64(c.Batch)))
-		systemtest.WantUsageError(d.T, err, "its consumer pushing delivers to", "leave out --stream")
+		_, err := d.front.try(c, checkedAsBench(loadOf(consumer.CachedInfo().Config.DeliverSubject, int64(c.Batch))))
+		if systemtest.WantUsageError(d.T, err, "", ""); fullRights {
+			systemtest.WantUsageError(d.T, err, "its consumer pushing delivers to", "leave out --stream")
+		}
 		info, err := consumer.Info(d.Context())
 		if d.must(info, err); info.Delivered.Consumer > 0 {
 			d.Errorf("%d messages of stream %s were consumed", info.Delivered.Consumer, info.Stream)

@@ -32,11 +32,11 @@ type restartable struct {
 	program servertest.Program
 }
 
-func (r release) start(t *testing.T) *restartable {
+func (r release) start(t *testing.T, conf string) *restartable {
 	port, dir := servertest.FreePort(t), t.TempDir()
 	s := &restartable{usersNATS: &usersNATS{t: t, addr: fmt.Sprint("127.0.0.1:", port)}, program: servertest.Program{
-		Args: []string{"nats-server", "--addr", "127.0.0.1", "--port", strconv.Itoa(port), "--jetstream", "--store_dir", dir},
-		Dir:  dir, Install: "scripts/tool nats-server " + string(r),
+		Args: []string{"nats-server", "--addr", "127.0.0.1", "--port", strconv.Itoa(port), "--jetstream", "--store_dir", dir, "--config", "nats.conf"},
+		Dir:  dir, Files: map[string]string{"nats.conf": conf}, Install: "scripts/tool nats-server " + string(r),
 	}}
 	if r != newestRelease {
 		s.program.Args[0] = fmt.Sprintf("releases/%s/nats-server", r)

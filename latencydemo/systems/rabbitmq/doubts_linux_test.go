@@ -15,6 +15,7 @@ import (
 	"felix/latencydemo/driver/drivertest"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/runplan"
+	"felix/latencydemo/internal/trial/trialtest"
 	"felix/latencydemo/systems/internal/systemtest"
 )
 
@@ -54,6 +55,15 @@ func testLimitedStream(t *testing.T, o *owner) {
 		spec.Sizes.Total, spec.Sizes.Warmup = 20, 0
 	})
 	systemtest.WantOutcome(t, r, err, systemtest.Refused)
+
+	// A quiet second passed for the end of a stream without messages of others.
+	o.queue("quiet", false, amqp.Table{"x-queue-type": "stream", "x-max-length-bytes": 2_000_000}, 0)
+	o.await("queues/%2F/quiet", "effective_policy_definition")
+	_, err = tryAsUsers(t, o.Server, c, func(spec *runplan.Spec) {
+		o.spec(withAdmin, "amq.direct/quiet", "quiet")(spec)
+		trialtest.Checked(spec)
+	})
+	systemtest.WantUsageError(t, err, "AMQP does not tell where a stream ends", "no right or setting settles")
 }
 
 // Without the management API, a policy may limit the queue. That matters only to the messages of others.

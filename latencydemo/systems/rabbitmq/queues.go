@@ -17,11 +17,11 @@ import (
 	"felix/latencydemo/driver"
 )
 
-// queueExpiry is how long the server keeps a queue without a consumer. It clears what a killed trial has left behind: an
-// exchange goes with its last queue. A backlog adds the time for which its consumers are away.
-const queueExpiry = 30 * time.Minute
+// queueExpiry is how long the server keeps a queue without a consumer, besides the pauses of the trial. It clears what a killed trial
+// has left behind: an exchange goes with its last queue. Until then, a queue at the far end of a path copies the messages of others.
+const queueExpiry = time.Minute
 
-// factExpiry carries an expiry other than queueExpiry to the check of a user's server. That has a case of its own, but declares
+// factExpiry carries an expiry other than queueExpiry plus Trial.Away to the check of a user's server. That has a case of its own, but declares
 // one of the trial's queues, and the server refuses a second declaration that differs.
 const factExpiry = "queue_expiry"
 
@@ -36,7 +36,10 @@ func expiryOf(t *driver.Trial) time.Duration {
 		const longest = 3650 * day                           // that the server accepts
 		return min(day+(2*t.Longest).Truncate(day), longest) // in whole days, because the records of most runs should agree
 	}
-	return queueExpiry + 2*c.Backlog.FillTime(c)
+	if workload.Has(c, workload.PausedSubscribers) { // FillTime is a guess, and no path has a backlog
+		return 30*time.Minute + 2*c.Backlog.FillTime(c)
+	}
+	return queueExpiry + t.Away
 }
 
 // ownPrefix begins the names of the trial's exchanges and queues, or follows the name from --stream.

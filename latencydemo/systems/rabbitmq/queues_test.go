@@ -29,3 +29,22 @@ func TestQueuesWithoutConsumersOutlastTheRun(t *testing.T) {
 		}
 	}
 }
+
+// The queues of a killed run copied the messages of others for half an hour.
+func TestQueuesExpireAfterTheLongestPause(t *testing.T) {
+	const idle = 10 * time.Second
+	for want, tt := range map[time.Duration]struct {
+		length time.Duration
+		fault  workload.Fault
+	}{
+		time.Minute + idle:                 {length: 10 * time.Second},
+		6*time.Minute + idle:               {length: time.Hour},
+		3*time.Minute + time.Second + idle: {fault: workload.Fault{At: time.Second, Down: time.Second}},
+		13*time.Minute + idle:              {fault: workload.Fault{At: time.Second, Run: "true"}},
+	} {
+		p := runplan.Plan{Spec: runplan.Spec{Case: workload.Case{Rate: 1, Fault: tt.fault}, Sizes: runplan.Sizes{Duration: tt.length, IdleTimeout: idle}}}
+		if d := cmp.Diff(want, expiryOf(&driver.Trial{Case: p.Case, Away: p.LongestAbsence()})); d != "" {
+			t.Error(d)
+		}
+	}
+}

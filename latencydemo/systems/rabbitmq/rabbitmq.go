@@ -285,7 +285,7 @@ func (rabbitMQ) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) 
 	}
 	const distributionPort = 25672 // by default. AMQP does not tell of a cluster, but its nodes are always connected
 	facts.Clustered = t.UsersServer && s.Pid != 0 && netstat.HasPeer(s.Pid, distributionPort)
-	if expiry := expiryOf(t); t.UsersServer && c.toRabbitMQ() && expiry != queueExpiry {
+	if expiry := expiryOf(t); t.UsersServer && c.toRabbitMQ() && expiry != queueExpiry+t.Away {
 		facts.Set[factExpiry] = expiry.String()
 	}
 	if ours, _ := parseHeartbeat(t); 0 < c.Config.Heartbeat && c.Config.Heartbeat < ours.After {

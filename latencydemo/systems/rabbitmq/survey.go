@@ -2,8 +2,7 @@ package rabbitmq
 
 import (
 	"context"
-	"fmt"
-	"slices"
+	"errors"
 	"sync"
 	"sync/atomic"
 
@@ -20,10 +19,9 @@ type survey struct {
 	conn       *conn // nil unless there are queues to look at
 	anyNode    clients.AnyNode
 
-	doubts  []string
+	always  driver.Look              // the doubts that hold for the whole run, and the queues into which no load can be shown to fit
 	reached map[string]*reachedQueue // by name
 	limited []*reachedQueue
-	unknown []driver.Room // the queues into which no load can be shown to fit
 	nodes   nodeWatch
 	blocked atomic.Bool // the server has blocked a publisher of this process
 }
@@ -64,15 +62,16 @@ func (rabbitMQ) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (
 	return v, nil
 }
 
-func (v *survey) doubt(format string, args ...any) {
-	const most = 8 // a case can have thousands of streams, with the same doubt about each
-	switch text := fmt.Sprintf(format, args...); {
-	case slices.Contains(v.doubts, text):
-	case len(v.doubts) < most:
-		v.doubts = append(v.doubts, text)
-	case len(v.doubts) == most:
-		v.doubts = append(v.doubts, "the load harms further queues or exchanges, because there are more such doubts than it lists")
+// doubt adds to look that harm cannot be ruled out, because the server has not told something.
+func doubt(look *driver.Look, harm string, why error) {
+	var remedy string
+	switch {
+	case errors.Is(why, errNoManagement):
+		remedy = "enable the plugin rabbitmq_management, and name its port with --broker-admin"
+	case errors.Is(why, errNoRight):
+		remedy = "give the user the tag monitoring"
 	}
+	look.DoubtUnless(harm, why.Error(), remedy)
 }
 
 func (v *survey) Look(ctx context.Context) (driver.Look, error) {
@@ -91,13 +90,13 @@ func (v *survey) Look(ctx context.Context) (driver.Look, error) {
 	}
 	for _, q := range v.limited {
 		if q.unseen != "" {
-			v.doubt("the load overfills queue %s, whose length is unknown, because %s", q.name, q.unseen)
+			look.Doubt("the load overfills queue "+q.name+", whose length is unknown", q.unseen)
 		}
 		if q.dormant = q.dormant && q.now.Messages <= q.first.Messages; !q.dormant {
 			look.Rooms = append(look.Rooms, q.rooms(&v.trial.Case)...)
 		}
 	}
-	look.Rooms, look.Doubts = append(look.Rooms, v.unknown...), append(look.Doubts, v.doubts...)
+	look.Add(v.always)
 	return look, nil
 }
 

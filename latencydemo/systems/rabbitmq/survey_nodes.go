@@ -79,6 +79,7 @@ type nodeStatus struct {
 	DiskFree    figure `json:"disk_free"`
 	DiskLimit   figure `json:"disk_free_limit"`
 	DiskAlarm   bool   `json:"disk_free_alarm"`
+	Running     *bool  `json:"running"`
 }
 
 type nodeWatch struct {
@@ -96,7 +97,7 @@ type alarm struct {
 }
 
 func (w *nodeWatch) look(ctx context.Context, m *management) (look driver.Look, err error) {
-	const columns, pause = "name,mem_used,mem_limit,mem_alarm,disk_free,disk_free_limit,disk_free_alarm", time.Second
+	const columns, pause = "name,running,mem_used,mem_limit,mem_alarm,disk_free,disk_free_limit,disk_free_alarm", time.Second
 	if w.untold == nil && time.Since(w.askedAt) > pause {
 		if w.nodes, err = fetch[[]nodeStatus](ctx, m, columns, "nodes"); err != nil && !isUntold(err) {
 			return look, err
@@ -105,11 +106,14 @@ func (w *nodeWatch) look(ctx context.Context, m *management) (look driver.Look, 
 	}
 	const harm = "the load fills the server's memory or disk"
 	if w.untold != nil {
-		look.Doubt(harm, w.untold.Error())
+		doubt(&look, harm, w.untold)
 	} else if len(w.nodes) == 0 {
 		look.Doubt(harm, "the management API lists no nodes")
 	}
 	for _, n := range w.nodes {
+		if n.Running != nil && !*n.Running { // it takes no load
+			continue
+		}
 		if left, known := n.headroom(n.MemoryLimit, n.MemoryUsed).OrDoubt(&look, harm); known {
 			look.Rooms = append(look.Rooms, w.withAlarm(w.memory(n.Name, left), n.MemoryAlarm))
 		}

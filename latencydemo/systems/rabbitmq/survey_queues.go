@@ -54,13 +54,11 @@ func (q *reachedQueue) isLimited() bool {
 	return inMessages || inBytes
 }
 
-// expiryDoubt is for a queue in which the messages of others wait behind the load for a consumer of theirs.
-func (q *reachedQueue) expiryDoubt() []string {
-	ms, _ := q.limit(messageTTL)
-	if q.own || q.first.Consumers == 0 {
-		return nil
+// doubtExpiry is for a queue in which the messages of others wait behind the load for a consumer of theirs.
+func (v *survey) doubtExpiry(q *reachedQueue) {
+	if ms, _ := q.limit(messageTTL); !q.own && q.first.Consumers > 0 {
+		clients.DoubtExpiry(&v.always, v.trial, "queue "+q.name, messageTTL, time.Duration(ms)*time.Millisecond)
 	}
-	return clients.ExpiryDoubt("queue "+q.name, messageTTL, time.Duration(ms)*time.Millisecond)
 }
 
 func (q *reachedQueue) rejects() bool {
@@ -68,7 +66,7 @@ func (q *reachedQueue) rejects() bool {
 	return strings.HasPrefix(overflow, amqp.QueueOverflowRejectPublish)
 }
 
-// findQueues sets v.reached, v.limited and v.doubts.
+// findQueues sets v.reached, v.limited and v.always.
 func (v *survey) findQueues(ctx context.Context) error {
 	for _, stream := range v.server.Streams {
 		r, onPath := routeOf(stream)
@@ -79,8 +77,8 @@ func (v *survey) findQueues(ctx context.Context) error {
 			return err
 		}
 		if r.reading == counts {
-			v.doubt("a message of others arrives in quorum queue %s, which ends the run and counts once towards its delivery limit, "+
-				"because a consumer cannot choose its messages", r.key)
+			v.always.DoubtUnless("a message of others arrives in quorum queue "+r.key+", which ends the run and counts once towards its delivery limit",
+				"a consumer cannot choose its messages", exchangeHint)
 		}
 		// A full queue of the subscribers would have the user's exchange reject the messages of others too.
 		for group := range v.trial.Case.Fanout {
@@ -100,9 +98,7 @@ func (v *survey) findQueues(ctx context.Context) error {
 			return err
 		}
 		v.noteUnknownSettings(ctx, q)
-		for _, text := range q.expiryDoubt() {
-			v.doubt("%s", text)
-		}
+		v.doubtExpiry(q)
 		if err := v.weighFirst(ctx, q); err != nil {
 			return err
 		}
@@ -134,24 +130,24 @@ func (v *survey) noteUnknownSettings(ctx context.Context, q *reachedQueue) {
 	case q.own:
 		return
 	case q.subscribed && q.Type == "":
-		v.doubt("queue %s is auto-delete, or limits its length or the deliveries of a message, because %v", q.name, q.untold)
+		doubt(&v.always, "queue "+q.name+" is auto-delete, or limits its length or the deliveries of a message", q.untold)
 	case q.subscribed && q.untold != nil && q.Type == amqp.QueueTypeClassic:
-		v.doubt("queue %s is auto-delete, or limits its length, because %v", q.name, q.untold)
+		doubt(&v.always, "queue "+q.name+" is auto-delete, or limits its length", q.untold)
 	case q.untold != nil:
-		v.doubt("the load overfills queue %s, because %v", q.name, q.untold)
+		doubt(&v.always, "the load overfills queue "+q.name, q.untold)
 	case q.Type == amqp.QueueTypeStream && inBytes:
 		unknown = errStreamSize
-		v.doubt("the load pushes what others write out of stream %s, because %v", q.name, unknown)
+		doubt(&v.always, "the load pushes what others write out of stream "+q.name, unknown)
 	case q.Policy == nil:
 		unknown = v.whyNoStatistics()
-		v.doubt("a policy limits the length of queue %s, because %v", q.name, unknown)
+		doubt(&v.always, "a policy limits the length of queue "+q.name, unknown)
 	}
 	if unknown != nil && q.surely && v.holdsOthers(ctx, q) {
 		hint := q.wayOut()
 		if v.management == nil && !errors.Is(unknown, errStreamSize) {
 			hint += "; or add --broker-admin"
 		}
-		v.unknown = append(v.unknown, driver.Room{Name: "queue " + q.name, WhenFull: driver.DropsOld, Unknown: unknown.Error(), Hint: hint})
+		v.always.Rooms = append(v.always.Rooms, driver.Room{Name: "queue " + q.name, WhenFull: driver.DropsOld, Unknown: unknown.Error(), Hint: hint})
 	}
 }
 
@@ -188,7 +184,7 @@ func (v *survey) watch(q *reachedQueue) {
 	const fewMessages = 100
 	nearlyFull := func(r driver.Room) bool { return float64(r.Free) < fewMessages*r.PerMessage }
 	if q.dormant = !q.surely && slices.ContainsFunc(q.rooms(&v.trial.Case), nearlyFull); q.dormant {
-		v.doubt("the load reaches queue %s, which is nearly full, because that depends on what the middle does with a message", q.name)
+		v.always.Doubt("the load reaches queue "+q.name+", which is nearly full", "that depends on what the middle does with a message")
 	}
 	v.limited = append(v.limited, q)
 }

@@ -32,7 +32,7 @@ func (v *survey) followEnd(ctx context.Context, r route) error {
 	if far && r.isUsersQueue() { // the middle may write to any exchange that feeds it
 		bindings, err := v.management.bindingsTo(ctx, r.key)
 		if isUntold(err) {
-			v.doubt("the load overfills a queue that shares an exchange with queue %s, because %v", r.key, err)
+			doubt(&v.always, "the load overfills a queue that shares an exchange with queue "+r.key, err)
 		} else if err != nil {
 			return err
 		}
@@ -83,7 +83,7 @@ func (v *survey) followQueue(ctx context.Context, h hop, subscribed bool) (next 
 	switch key, keyKnown := q.value("dead-letter-routing-key"); {
 	case !deadLetters:
 	case v.management == nil:
-		v.doubt("the load overfills a queue that gets the dead letters of queue %s, because %v", h.name, errNoManagement)
+		doubt(&v.always, "the load overfills a queue that gets the dead letters of queue "+h.name, errNoManagement)
 	case exchange != defaultExchange:
 		next = []hop{{kind: kindExchange, name: exchange, key: key, keyKnown: keyKnown}}
 	case keyKnown:
@@ -100,11 +100,11 @@ func (v *survey) followExchange(ctx context.Context, h hop, subscribed bool) (ne
 		}
 	}
 	if subscribed && d.untold != nil {
-		v.doubt("exchange %s is auto-delete, and goes with the run's queue, because %v", h.name, d.untold)
+		doubt(&v.always, "exchange "+h.name+" is auto-delete, and goes with the run's queue", d.untold)
 	}
 	bindings, err := v.management.bindingsFrom(ctx, h.name)
 	if isUntold(err) {
-		v.doubt("the load overfills a queue that is bound to exchange %s, because %v", h.name, err)
+		doubt(&v.always, "the load overfills a queue that is bound to exchange "+h.name, err)
 		return nil, nil
 	}
 	routed := subscribed

@@ -74,7 +74,9 @@ func TestShortTTLIsADoubt(t *testing.T) {
 	}{{"60000", 1, 1}, {"60000", 0, 0}, {"86400000", 1, 0}, {"", 1, 0}} {
 		q := reachedQueue{declaration: declaration{Policy: table{messageTTL: tt.ms}}}
 		q.first.Consumers = tt.consumers
-		if diff := cmp.Diff(tt.doubts, len(q.expiryDoubt())); diff != "" {
+		v := survey{trial: &driver.Trial{}}
+		v.doubtExpiry(&q)
+		if diff := cmp.Diff(tt.doubts, len(v.always.Doubts)); diff != "" {
 			t.Errorf("%+v (-want +got)\n%s", tt, diff)
 		}
 	}

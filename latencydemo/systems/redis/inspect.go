@@ -33,7 +33,7 @@ func (pubSub) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	facts.FreeBytes, facts.Set = askFreeBytes(ctx, c, t, s), map[string]string{}
 	facts.IdleLimit = askIdleLimit(ctx, c, t)
 	addClientMemory(ctx, c, t, facts.Set)
-	if limit, told := pubSubLimit(ctx, c); told {
+	if limit, told := limitIn(c.ConfigGet(ctx, limitKey).Val()[limitKey], "pubsub"); told { // hosted servers often refuse CONFIG
 		value := limit.String()
 		if given, err := parseLimit(t.Set[setOutputBuffer]); err == nil && given == limit {
 			value = t.Set[setOutputBuffer] // another spelling is no contradiction
@@ -96,11 +96,6 @@ func tlsDefect(server string, encrypted bool) driver.Defect {
 		Text: server + " has a defect that does this with TLS when a socket is full",
 		Hint: `measure without TLS, or Valkey 8.0.3 or later; with loglevel verbose, the server logs the defect as "bad length"`,
 	}
-}
-
-// pubSubLimit asks for the output buffer limit of subscribers. Hosted servers often refuse CONFIG.
-func pubSubLimit(ctx context.Context, c *redis.Client) (limit bufferLimit, told bool) {
-	return limitIn(c.ConfigGet(ctx, limitKey).Val()[limitKey], "pubsub")
 }
 
 // limitIn reads the value of client-output-buffer-limit, which has a class and three numbers for each kind of client.

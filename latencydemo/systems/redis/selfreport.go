@@ -74,7 +74,7 @@ func (s *source) Ask(ctx context.Context) (report driver.SelfReport, err error) 
 		return report, fmt.Errorf("%w: %w", driver.ErrUnknown, driver.ErrLogin)
 	}
 	if isForbidden(err) {
-		return report, fmt.Errorf("%w: %s", driver.ErrUnknown, whyUnanswered("INFO", err))
+		return report, fmt.Errorf("%w: %s", driver.ErrUnknown, unanswered[any]("INFO", err).WhyUnknown())
 	}
 	return report, err
 }

@@ -59,7 +59,7 @@ func (streams) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 			v.learnConfig(ctx, c)
 			if conf, _ := v.config.Get(); conf.announcesEntries() {
 				listeners.count = driver.Unknown[int64]("Redis does not tell who subscribes to keyspace notifications")
-				listeners.find(ctx, c)
+				listeners.find(ctx, c, v.config)
 			}
 			return nil
 		})
@@ -67,14 +67,16 @@ func (streams) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 		ofReaders, _ := limitIn(conf[limitKey], "normal")
 		v.more = func(ctx context.Context, c *redis.Client, look *driver.Look) error {
 			if ofReaders.lowest() > 0 && len(users) > 0 {
-				look.Doubt("the server cuts off a reader of "+users[0]+" that asks for many entries at once",
-					limitKey+" limits normal clients, and only they know their COUNT")
+				look.DoubtUnless("the server cuts off a reader of "+users[0]+" that asks for many entries at once",
+					limitKey+" limits normal clients, and only they know their COUNT", clients.WayOut(t))
 			}
 			if node == s { // the others have copies of the same streams
 				look.Rooms = append(look.Rooms, rooms...)
 			}
-			if t.Set[factAccess] == writeOnly {
-				look.Doubt("a MAXLEN trims entries of others in "+s.Streams[0], "the user may not read that stream")
+			if s.StreamsNamed && !t.Subscribes() {
+				look.DoubtUnless("a MAXLEN trims entries of others in "+s.Streams[0],
+					phrase.Either(t.Set[factAccess] == writeOnly, "the user may not read that stream", "no subscriber would notice their writer"),
+					phrase.Either(t.End == driver.BothEnds, clients.WayOut(t), ""))
 			}
 			return listeners.addRoom(ctx, c, look)
 		}

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -43,9 +44,13 @@ func figureOf(info *redis.InfoCmd, section, name string) driver.Told[int64] {
 	return driver.Known(n)
 }
 
-// whyUnanswered returns the reason for a doubt after a command has failed.
-func whyUnanswered(command string, err error) string {
-	return phrase.Either(isNoPerm(err), "the user may not call ", "the server does not answer ") + command
+// unanswered returns what is known after a command has failed.
+func unanswered[T any](command string, err error) driver.Told[T] {
+	if isNoPerm(err) {
+		rights := phrase.Distinct([]string{"+" + strings.ToLower(strings.ReplaceAll(command, " ", "|")), "+info", "+config|get", "+client|list"})
+		return driver.Unknown[T]("the user may not call " + command).Unless("allow the user " + phrase.List(rights))
+	}
+	return driver.Unknown[T]("the server does not answer " + command)
 }
 
 // unlessRefusal returns err only if the server has not replied.
@@ -59,7 +64,7 @@ func unlessRefusal(err error) error {
 func askMemory(ctx context.Context, c *redis.Client) (driver.Told[memoryInfo], error) {
 	info := c.InfoMap(ctx)
 	if err := info.Err(); err != nil {
-		return driver.Unknown[memoryInfo](whyUnanswered("INFO", err)), unlessRefusal(err)
+		return unanswered[memoryInfo]("INFO", err), unlessRefusal(err)
 	}
 	used := figureOf(info, "Memory", "used_memory")
 	all, known := used.Get()
@@ -176,9 +181,8 @@ func (s *survey) Look(ctx context.Context) (look driver.Look, err error) {
 // addRooms adds the memory and the disk.
 func (s *survey) addRooms(memory driver.Told[memoryInfo], look *driver.Look) {
 	const fillsServer = "the load fills the server or evicts keys"
-	var unseen []string // of the server's machine
-	if s.fileBytes > 0 && !s.addFileRoom(look) {
-		unseen = append(unseen, "disk")
+	if s.fileBytes > 0 {
+		s.addFileRoom(look, cmp.Or(memory.Remedy(), "run the bench on that machine, as the server's user"))
 	}
 	m, known := memory.OrDoubt(look, fillsServer)
 	if !known {
@@ -205,12 +209,8 @@ func (s *survey) addRooms(memory driver.Told[memoryInfo], look *driver.Look) {
 		load.Size, load.Free = machine, machine-m.all
 		look.Rooms = append(look.Rooms, load)
 	}
-	because := "Redis does not tell how much is free there"
 	if toldLimit && limit == 0 && !isLocal {
-		unseen, because = append(unseen, "memory"), because+", and has no maxmemory"
-	}
-	if len(unseen) > 0 {
-		look.Doubt("the load fills the "+strings.Join(unseen, " or the ")+" of the server's machine", because)
+		look.DoubtUnless("the load fills the memory of the server's machine", freeUntold, "give the server a maxmemory")
 	}
 }
 
@@ -229,14 +229,15 @@ func (s *survey) addMaxMemory(m *memoryInfo, limit int64, r driver.Room, look *d
 }
 
 // addFileRoom adds the disk of the append-only file, which the server shrinks from time to time.
-func (s *survey) addFileRoom(look *driver.Look) (known bool) {
+func (s *survey) addFileRoom(look *driver.Look, remedy string) {
 	size, free, known := disk.Space(fmt.Sprintf("/proc/%d/cwd", s.server.Pid)) // the server changes to its dir
-	if known {
-		look.Rooms = append(look.Rooms, driver.Room{
-			Name: "the disk of the append-only file", Size: size, Free: free, Frees: true, PerMessage: s.fileBytes, Hint: "make room on that disk",
-		})
+	if !known {
+		look.DoubtUnless("the load fills the disk of the server's machine", freeUntold, remedy)
+		return
 	}
-	return known
+	look.Rooms = append(look.Rooms, driver.Room{
+		Name: "the disk of the append-only file", Size: size, Free: free, Frees: true, PerMessage: s.fileBytes, Hint: "make room on that disk",
+	})
 }
 
-const moreMemoryHint = "give the server more memory"
+const moreMemoryHint, freeUntold = "give the server more memory", "Redis does not tell how much is free there"

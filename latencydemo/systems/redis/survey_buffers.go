@@ -30,7 +30,7 @@ func askConfig(ctx context.Context, c *redis.Client, names ...string) (driver.To
 	for _, name := range names { // before Redis 7, the command takes only one
 		told, err := c.ConfigGet(ctx, name).Result()
 		if err != nil {
-			return driver.Unknown[config](whyUnanswered("CONFIG GET", err)), unlessRefusal(err)
+			return unanswered[config]("CONFIG GET", err), unlessRefusal(err)
 		}
 		all[name] = told[name]
 	}
@@ -82,8 +82,8 @@ func bufferRoomOf(t *driver.Trial) int64 {
 func (s *survey) addBufferRooms(ctx context.Context, c *redis.Client, m *memoryInfo, look *driver.Look) error {
 	conf, told := s.config.Get()
 	evicted, mayEvict := m.evictedClients.Get() // since Redis 7
-	if !told && (mayEvict || m.replicas > 0) {
-		look.Doubt("a limit on buffers makes the server disconnect others", s.config.WhyUnknown())
+	if !told && mayEvict {
+		s.config.OrDoubt(look, "a limit on buffers makes the server disconnect others")
 	}
 	maxMemory, _ := m.limit.Get()
 	if limit := conf.clientMemory(maxMemory); limit > 0 || mayEvict {
@@ -110,16 +110,18 @@ func (s *survey) addBufferRooms(ctx context.Context, c *redis.Client, m *memoryI
 
 // addReplicaRoom keeps a slow replica from being cut off, after which it may have to copy all data anew.
 func (s *survey) addReplicaRoom(ctx context.Context, c *redis.Client, look *driver.Look) error {
+	const harm = "the server cuts off a slow replica"
 	conf, _ := s.config.Get()
 	limit, told := limitIn(conf[limitKey], "slave", "replica")
 	if !told {
+		look.DoubtUnless(harm, "CONFIG GET does not tell "+limitKey, s.config.Remedy())
 		limit = bufferLimit{hard: 256 << 20, soft: 64 << 20} // the default
 	}
 	if limit.lowest() == 0 {
 		return nil
 	}
 	listed, err := askBuffers(ctx, c, "slave")
-	if buffers, known := listed.OrDoubt(look, "the server cuts off a slow replica"); known {
+	if buffers, known := listed.OrDoubt(look, harm); known {
 		name := "the output buffer of a replica (" + limitKey + phrase.Either(told, ")", ", assumed)")
 		look.Rooms = append(look.Rooms, s.roomOfNodes(name, limit.lowest(), buffers.fullestUpTo(anyClient)))
 	}

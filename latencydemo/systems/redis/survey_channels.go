@@ -29,8 +29,8 @@ func (pubSub) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (dr
 		_ = v.asking(ctx, func(c *redis.Client) error { // after an error they stay unknown
 			v.learnConfig(ctx, c)
 			others.count = node.BeforeClients("subscribers", func() driver.Told[int64] { return others.askCount(ctx, c) })
-			others.find(ctx, c)
-			others.elsewhere = whyMoreNodes(ctx, c, 1+len(s.Spare))
+			others.find(ctx, c, v.config)
+			others.doubtNodes(ctx, c, 1+len(s.Spare))
 			return nil
 		})
 		copies := int64(t.Case.Fanout)
@@ -70,13 +70,13 @@ type otherSubscribers struct {
 	count     driver.Told[int64] // of one channel
 	lastID    driver.Told[int64] // of the clients that had subscribed to anything; later ones have higher ids
 	limit     driver.Told[bufferLimit]
-	elsewhere string // why there may be more on nodes that the bench does not ask, or ""
+	elsewhere driver.Look // has a doubt if there may be more on nodes that the bench does not ask
 }
 
 var nobody = driver.Known[int64](0)
 
 // find learns who they may be, and their limit, unless o.count rules them out.
-func (o *otherSubscribers) find(ctx context.Context, c *redis.Client) {
+func (o *otherSubscribers) find(ctx context.Context, c *redis.Client, conf driver.Told[config]) {
 	if o.count == nobody {
 		return
 	}
@@ -84,15 +84,16 @@ func (o *otherSubscribers) find(ctx context.Context, c *redis.Client) {
 		listed, _ := askBuffers(ctx, c, "pubsub") // which is unknown after an error
 		buffers, known := listed.Get()
 		if !known {
-			return driver.Unknown[int64](listed.WhyUnknown())
+			return driver.Unknown[int64](listed.WhyUnknown()).Unless(listed.Remedy())
 		}
 		return driver.Known(slices.Max(append(slices.Collect(maps.Keys(buffers)), 0)))
 	})
 	if o.lastID == nobody {
 		o.count = nobody
 	}
-	o.limit = driver.Unknown[bufferLimit]("CONFIG GET does not tell " + limitKey)
-	if limit, told := pubSubLimit(ctx, c); told {
+	o.limit = driver.Unknown[bufferLimit]("CONFIG GET does not tell " + limitKey).Unless(conf.Remedy())
+	values, _ := conf.Get()
+	if limit, told := limitIn(values[limitKey], "pubsub"); told {
 		o.limit = driver.Known(limit)
 	}
 }
@@ -109,7 +110,7 @@ func (o *otherSubscribers) askCount(ctx context.Context, c *redis.Client) driver
 	return clients.CountSubscribers(o.trial, o.node, '.', func(channel string) driver.Told[int64] {
 		n, err := c.Publish(ctx, channel, clients.Marker(o.trial)).Result()
 		if err != nil {
-			return driver.Unknown[int64](whyUnanswered("PUBLISH", err))
+			return unanswered[int64]("PUBLISH", err).Unless("allow the user +publish and the channel")
 		}
 		return driver.Known(n)
 	})
@@ -147,7 +148,7 @@ func (b outputBuffers) fullestUpTo(lastID int64) (fullest int64) {
 func askBuffers(ctx context.Context, c *redis.Client, class string) (driver.Told[outputBuffers], error) {
 	list, err := c.Do(ctx, "CLIENT", "LIST", "TYPE", class).Text()
 	if err != nil {
-		return driver.Unknown[outputBuffers](whyUnanswered("CLIENT LIST", err)), unlessRefusal(err)
+		return unanswered[outputBuffers]("CLIENT LIST", err), unlessRefusal(err)
 	}
 	buffers := outputBuffers{}
 	for line := range strings.Lines(list) {
@@ -170,16 +171,14 @@ func (o *otherSubscribers) askFullest(ctx context.Context, c *redis.Client) (dri
 	listed, err := askBuffers(ctx, c, "pubsub")
 	buffers, known := listed.Get()
 	if !known {
-		return driver.Unknown[int64](listed.WhyUnknown()), err
+		return driver.Unknown[int64](listed.WhyUnknown()).Unless(listed.Remedy()), err
 	}
 	return driver.Known(buffers.fullestUpTo(lastID)), nil
 }
 
 // addRoom keeps below the soft limit too, because a subscriber that is stuck above it goes after the run.
 func (o *otherSubscribers) addRoom(ctx context.Context, c *redis.Client, look *driver.Look) error {
-	if o.elsewhere != "" {
-		look.Doubt(o.harm, o.elsewhere)
-	}
+	look.Add(o.elsewhere)
 	limit, told := o.limit.Get()
 	if o.count == nobody || told && limit.lowest() == 0 {
 		return nil
@@ -193,7 +192,7 @@ func (o *otherSubscribers) addRoom(ctx context.Context, c *redis.Client, look *d
 		limit, _ = parseLimit(o.trial.Set[setOutputBuffer]) // Promise has checked it
 	}
 	if seen && !told {
-		look.Doubt(o.harm, o.limit.WhyUnknown())
+		o.limit.OrDoubt(look, o.harm)
 	}
 	if _, exist := o.count.Get(); !exist && !seen || limit.lowest() == 0 {
 		return nil
@@ -211,23 +210,18 @@ func (o *otherSubscribers) addRoom(ctx context.Context, c *redis.Client, look *d
 	return nil
 }
 
-// whyMoreNodes returns why messages may reach more than so many nodes, or "". A PUBLISH goes to all replicas, and to a whole cluster.
-func whyMoreNodes(ctx context.Context, c *redis.Client, asked int) string {
-	const unnamed = "its messages also reach nodes that neither --broker nor --sub-broker names"
+// doubtNodes notes if messages may reach more than so many nodes. A PUBLISH goes to all replicas, and to a whole cluster.
+func (o *otherSubscribers) doubtNodes(ctx context.Context, c *redis.Client, asked int) {
+	further := nobody
 	if _, clustered := serverVersion(ctx, c); clustered {
 		nodes, err := c.ClusterNodes(ctx).Result()
-		if err != nil {
-			return whyUnanswered("CLUSTER NODES", err)
+		if further = driver.Known(int64(strings.Count(nodes, "\n") - 1)); err != nil {
+			further = unanswered[int64]("CLUSTER NODES", err)
 		}
-		return phrase.Either(strings.Count(nodes, "\n") > asked, unnamed, "")
+	} else if info := c.InfoMap(ctx, "replication"); info.Err() == nil { // or else each look states that INFO is missing
+		further = figureOf(info, "Replication", "connected_slaves")
 	}
-	info := c.InfoMap(ctx, "replication")
-	if info.Err() != nil { // each look states that INFO is missing
-		return ""
+	if n, _ := further.OrDoubt(&o.elsewhere, o.harm); n >= int64(asked) {
+		o.elsewhere.DoubtUnless(o.harm, "its messages also reach nodes that neither --broker nor --sub-broker names", "name all nodes")
 	}
-	replicas := figureOf(info, "Replication", "connected_slaves")
-	if n, known := replicas.Get(); known && n >= int64(asked) {
-		return unnamed
-	}
-	return replicas.WhyUnknown()
 }

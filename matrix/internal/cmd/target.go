@@ -77,10 +77,11 @@ func ResumeTarget(stored, given deployment.Target) (deployment.Target, error) {
 	}
 	repeated := given.WithoutSecrets()
 	repeated.File = ""
+	stored = stored.Resumed(given)
 	have := stored.WithoutSecrets().Args()
 	for flag := range slices.Chunk(repeated.Args(), 2) {
 		at := slices.Index(have, flag[0])
-		if at < 0 || have[at+1] != flag[1] && have[at+1] != absolute(flag[1]) {
+		if at < 0 || len(flag) > 1 && have[at+1] != flag[1] && have[at+1] != absolute(flag[1]) {
 			return stored, KeepsSettings(strings.TrimPrefix(flag[0], "--"))
 		}
 	}
@@ -109,7 +110,7 @@ func MaskedFlags(t deployment.Target) []string {
 	}
 	var flags []string
 	for flag := range slices.Chunk(t.Args(), 2) {
-		if secret.IsMasked(flag[1]) {
+		if len(flag) > 1 && secret.IsMasked(flag[1]) {
 			flags = append(flags, flag...)
 		}
 	}

@@ -370,6 +370,8 @@ type InUse struct {
 	Admin string           `json:"admin,omitempty"`
 	PID   int              `json:"-"` // means nothing on another machine
 
+	AllowUnchecked bool `json:"allow_unchecked,omitempty"`
+
 	Baseline driver.Baseline `json:"baseline"`
 }
 

@@ -33,3 +33,17 @@ func (p *Plan) WhyNoReconnect() string {
 // OutagePatience returns how long such an outage may last. That allows for a machine that boots, and for clients that need two
 // minutes to give up a silent connection.
 func (p *Plan) OutagePatience() time.Duration { return max(5*time.Minute, 2*p.Sizes.IdleTimeout) }
+
+// LongestAbsence returns for how long the trial may go on while an outage keeps a subscriber from its server.
+func (p *Plan) LongestAbsence() time.Duration {
+	var outage time.Duration
+	if f := p.Case.Fault; f.Kills() {
+		outage = f.Down + workload.FaultPatience
+	} else if workload.Has(&p.Case, workload.PlannedOutage) {
+		outage = workload.MaxFaultTime + workload.FaultPatience
+	}
+	if p.WhyNoReconnect() == "" {
+		outage = max(outage, p.OutagePatience())
+	}
+	return outage + p.Sizes.IdleTimeout
+}

@@ -24,6 +24,8 @@ type FarServer struct {
 	Login        Login          `json:"-"`
 	Remains      remains.Server `json:"-"`
 	ReadyTimeout time.Duration  `json:"-"`
+
+	AllowUnchecked bool `json:"-"`
 }
 
 // ReadSystem returns the system from which the subscribers read.

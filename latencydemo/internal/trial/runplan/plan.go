@@ -41,6 +41,8 @@ type Spec struct {
 	SimulatedMachine *SimulatedMachine // nil on a real machine
 
 	Login Login // for the server of External or Serve
+	// AllowUnchecked lets the load begin on a server in use although harm to the data of others cannot be ruled out.
+	AllowUnchecked bool
 
 	Path *Path      // nil if the subscribers read what the publishers write
 	End  driver.End // in the plan for one end of a path, which has no Path itself

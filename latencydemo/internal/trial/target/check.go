@@ -27,18 +27,19 @@ type Checked struct {
 
 // Check connects to every node of the user's server, authenticates, and sends a message from each node of the publishers to
 // each node of the subscribers. If a is Exclusive, it first listens for the messages of others. Its clients are gone when it returns.
-// The error is a *cli.UsageError, or has the code finding.CodeOthersPublish.
-func Check(ctx context.Context, p *runplan.Plan, a *role.Access) (checked Checked, err error) {
+// If it cannot listen, it publishes nothing more unless admit returns nil for the reason. The error is a *cli.UsageError, or has the
+// code finding.CodeOthersPublish.
+func Check(ctx context.Context, p *runplan.Plan, a *role.Access, admit func(unheard error) error) (checked Checked, err error) {
 	plain := *a
 	plain.MayLag = false                          // or the subscribers would send markers of their own
 	plain.Exclusive = a.Exclusive && !p.Rehearsal // which follows a check
 	hint := "the user must be allowed to publish and to subscribe; --stream NAME chooses the topic"
 	switch {
 	case p.Path != nil:
-		checked.Unheard, err = checkPath(ctx, p, &plain)
+		checked.Unheard, err = checkPath(ctx, p, &plain, admit)
 	case workload.Has(&p.Case, workload.NoDeliveries):
 		hint = "the user must be allowed to publish; --stream NAME chooses the topic"
-		checked, err = checkAlone(ctx, p, &plain)
+		checked, err = checkAlone(ctx, p, &plain, admit)
 	default:
 		checked.SubscriptionDelay, err = passMarkers(ctx, p, &plain, marker.Route{})
 	}
@@ -79,7 +80,7 @@ func vetoOfDriver(a *role.Access) error {
 }
 
 // checkAlone demands only that the server takes a message.
-func checkAlone(ctx context.Context, p *runplan.Plan, a *role.Access) (checked Checked, err error) {
+func checkAlone(ctx context.Context, p *runplan.Plan, a *role.Access, admit func(error) error) (checked Checked, err error) {
 	route := marker.Route{Closed: func(context.Context, int, time.Duration) error { return errSilence }}
 	if !p.Traits.Stores { // a store refuses aloud, and may be slow
 		route.Patience = silenceTime
@@ -91,12 +92,15 @@ func checkAlone(ctx context.Context, p *runplan.Plan, a *role.Access) (checked C
 		return checked, err
 	}
 	checked.Unheard = err
+	if err := admit(checked.Unheard); err != nil {
+		return checked, err
+	}
 	_, err = marker.Route{Unheard: true}.Send(ctx, For, p, a, nil)
 	return checked, err
 }
 
 // checkPath listens at the near end if it may, and sends a message through the path.
-func checkPath(ctx context.Context, p *runplan.Plan, a *role.Access) (unheard, err error) {
+func checkPath(ctx context.Context, p *runplan.Plan, a *role.Access, admit func(error) error) (unheard, err error) {
 	var near, far audience
 	defer near.leave(ctx)
 	defer far.leave(ctx)
@@ -108,6 +112,11 @@ func checkPath(ctx context.Context, p *runplan.Plan, a *role.Access) (unheard, e
 	if finding.CodeOf(unheard) == finding.CodeOthersPublish {
 		return nil, unheard
 	}
+	if unheard != nil {
+		if err := admit(unheard); err != nil {
+			return unheard, err
+		}
+	}
 	// The subscribers of a path have settled when a message has come through.
 	if err := far.subscribe(ctx, p, a.At(a.AllNodes().Subscribers[0]), 1); err != nil {
 		return nil, err
@@ -115,5 +124,8 @@ func checkPath(ctx context.Context, p *runplan.Plan, a *role.Access) (unheard, e
 	if err := far.settle(ctx); err != nil || !a.Exclusive || unheard != nil {
 		return unheard, err
 	}
-	return near.awaitBench(ctx), near.intruder.Err()
+	if unheard = near.awaitBench(ctx); unheard != nil && near.intruder.Err() == nil {
+		return unheard, admit(unheard)
+	}
+	return unheard, near.intruder.Err()
 }

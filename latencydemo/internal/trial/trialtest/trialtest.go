@@ -29,10 +29,11 @@ func Run(t *testing.T, c workload.Case, edit func(*runplan.Spec)) *runrecord.Rec
 	return r
 }
 
-// Try is like Run, but returns the error of a trial that cannot be set up. Cancelling ctx interrupts the trial.
+// Try is like Run, but returns the error of a trial that cannot be set up. Cancelling ctx interrupts the trial. Since a test
+// owns its server, the trial has --allow-unchecked unless edit calls Checked.
 func Try(ctx context.Context, c workload.Case, edit func(*runplan.Spec)) (*runrecord.Record, error) {
 	sizes := runplan.Sizes{Total: 320, Warmup: 16, AllowUndersized: true, Seed: 7, IdleTimeout: time.Minute}
-	spec := runplan.Spec{Case: c, Stderr: os.Stderr, Sizes: sizes}
+	spec := runplan.Spec{Case: c, Stderr: os.Stderr, Sizes: sizes, AllowUnchecked: true}
 	if edit != nil {
 		edit(&spec)
 	}
@@ -46,6 +47,9 @@ func Try(ctx context.Context, c workload.Case, edit func(*runplan.Spec)) (*runre
 	}
 	return out.Record, nil
 }
+
+// Checked takes --allow-unchecked out of a trial.
+func Checked(s *runplan.Spec) { s.AllowUnchecked = false }
 
 // MustBeComplete fails the test unless every message arrived, as often and in such order as the system promises.
 func MustBeComplete(t *testing.T, r *runrecord.Record) {

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"felix/internal/plan/workload"
-	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
 )
 
@@ -48,7 +47,7 @@ func (e *eachNode) Look(ctx context.Context) (all driver.Look, _ error) {
 		switch {
 		case n.err == nil:
 			n.answered = true
-			all.Doubts = append(all.Doubts, n.seen.Doubts...)
+			all.Add(driver.Look{Doubts: n.seen.Doubts, Remedies: n.seen.Remedies})
 			for _, room := range n.seen.Rooms {
 				if i > 0 { // the other end of a path may know the first node alone, and must find the same names
 					room.Name += " at " + n.addr
@@ -56,12 +55,11 @@ func (e *eachNode) Look(ctx context.Context) (all driver.Look, _ error) {
 				all.Rooms = append(all.Rooms, room)
 			}
 		case !n.answered:
-			all.Doubt("the load harms others at "+n.addr, "that node does not answer")
+			all.DoubtUnless("the load harms others at "+n.addr, "that node does not answer", "name only nodes that are up")
 		case !e.faultPlanned:
 			return driver.Look{}, fmt.Errorf("%s: %w", n.addr, n.err)
 		}
 	}
-	all.Doubts = phrase.Distinct(all.Doubts)
 	return all, nil
 }
 
@@ -100,24 +98,23 @@ func CountSubscribers(t *driver.Trial, s *driver.Server, separator byte, probe f
 		}
 		count := probe(subject)
 		if n, known := count.Get(); n > 0 && s.BesideTrials {
-			return driver.Unknown[int64]("the trials that run beside this one subscribe too")
+			return driver.Unknown[int64]("the trials that run beside this one subscribe too").Unless(WayOut(t))
 		} else if n > 0 || !known {
 			return count
 		}
 	}
 	if subjects > mostProbes && s.StreamsNamed { // only a wildcard matches a name of the bench, and then also the first
-		return driver.Unknown[int64]("the run has too many topics to ask about each")
+		return driver.Unknown[int64]("the run has too many topics to ask about each").Unless(WayOut(t))
 	}
 	return driver.Known[int64](0)
 }
 
-// ExpiryDoubt returns one of a Look's Doubts if messages expire so soon that a run can keep their readers busy for that long.
-// Otherwise it returns nil. place is as "queue orders", and limit names maxAge, which is 0 for none.
-func ExpiryDoubt(place, limit string, maxAge time.Duration) []string {
-	if maxAge <= 0 || maxAge >= time.Hour {
-		return nil
+// DoubtExpiry adds a doubt if messages expire so soon that a run can keep their readers busy for that long. place is as "queue orders",
+// and limit names maxAge, which is 0 for none.
+func DoubtExpiry(look *driver.Look, t *driver.Trial, place, limit string, maxAge time.Duration) {
+	if 0 < maxAge && maxAge < time.Hour {
+		look.DoubtUnless("messages of others expire in "+place+" while their readers are busy with the load", fmt.Sprint("its ", limit, " is ", maxAge), WayOut(t))
 	}
-	return []string{fmt.Sprintf("messages of others expire in %s while their readers are busy with the load, because its %s is %v", place, limit, maxAge)}
 }
 
 // WayOut returns the Hint of a stream that holds messages of others. twin has the settings that give a stream of the bench the same

@@ -167,6 +167,8 @@ func runsOf(t *testing.T, system workload.System) (runs []run) {
 func (r run) try(t *testing.T, h Habit) error {
 	const patience = 20 * time.Second // only a failing test waits for so long
 	spec := runplan.Spec{
+		AllowUnchecked: true, // as in trialtest.Try
+
 		Case:     r.c,
 		Sizes:    runplan.Sizes{Total: r.total, Duration: r.duration, Warmup: 4, AllowUndersized: true, Seed: 7, IdleTimeout: patience},
 		External: &runplan.External{Addr: h.Start(t), Stream: runplan.OwnStream},

@@ -100,7 +100,7 @@ type Quitted struct {
 func (s Store) Quit(t *testing.T, after time.Duration, program string, args ...string) *Quitted {
 	const betweenInterrupts = 400 * time.Millisecond // sooner, they count as one
 	q := &Quitted{Store: s, home: t.TempDir(), before: s.List(t)}
-	args = slices.Concat(args, []string{"--system", s.System.String(), "--broker", s.URL, "--awake", "off"})
+	args = slices.Concat(args, []string{"--system", s.System.String(), "--broker", s.URL, "--awake", "off", "--allow-unchecked"})
 	cmd := q.command(t, racetest.Command(t, program), args...)
 	stderr, err := cmd.StderrPipe()
 	if err == nil {

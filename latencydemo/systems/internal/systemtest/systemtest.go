@@ -92,6 +92,7 @@ func Check(t *testing.T, addr, token string, c workload.Case, edits ...func(*run
 	t.Helper()
 	c.Topology, c.SystemSet = workload.TopologyExternal, runplan.WithTLSOff(c.SystemSet)
 	spec := runplan.Spec{Case: c, External: &runplan.External{Addr: addr, Stream: runplan.OwnStream}, Login: runplan.Login{Token: token}}
+	spec.AllowUnchecked = true // as in trialtest.Try
 	for _, edit := range edits {
 		edit(&spec)
 	}

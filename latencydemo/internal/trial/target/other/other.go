@@ -56,7 +56,7 @@ func New(p *runplan.Plan) (sut.Target, error) {
 		return nil, cli.Usagef("docs/reference/systems.md says what each system can do", "%w", err)
 	}
 	o := &otherSystem{plan: p, system: found, trial: driver.Trial{Case: *c, Seed: p.Sizes.Seed, UsersServer: p.UsersServer, End: p.End}}
-	o.trial.NearKeys, o.trial.Longest = p.NearKeys, p.LongestLoad()
+	o.trial.NearKeys, o.trial.Longest, o.trial.Away = p.NearKeys, p.LongestLoad(), p.LongestAbsence()
 	if p.Form != nil {
 		o.trial.Sample = p.Form.Wrap(measure.Marker(0))
 	}
@@ -353,6 +353,8 @@ func (s *runningServer) prepare(ctx context.Context) (err error) {
 	s.target.Objects = remains.New(s.plan.Remains, s.target.TrialID, s.tags())
 	if s.trial.InUse = s.plan.InUse(); !s.trial.InUse {
 		s.target.Objects.Exempt()
+	} else {
+		s.target.Admitting = s.admit
 	}
 	if preparer, ok := s.system.(driver.Preparer); ok {
 		var streams []string
@@ -380,15 +382,20 @@ func (s *runningServer) prepare(ctx context.Context) (err error) {
 }
 
 // prepareError adds advice to an error of Prepare or Inspect.
-func (s *runningServer) prepareError(err error) error {
+func (s *runningServer) prepareError(err error) error { return s.withAdvice(s.target.Addr, err) }
+
+func (o *otherSystem) withAdvice(addr string, err error) error {
+	if finding.CodeOf(err) == finding.CodeNotRuledOut {
+		return err
+	}
 	if hinted, ok := errors.AsType[*driver.HintError](err); ok {
 		hint := hinted.Hint
 		if sut.IsTimeout(err) { // the server has refused nothing
 			hint = sut.TimeHint(err)
 		}
-		return cli.Usagef(hint, "%s at %s: %w", s.trial.Case.System, s.target.Addr, err)
+		return cli.Usagef(hint, "%s at %s: %w", o.trial.Case.System, addr, err)
 	}
-	return s.connectError(&role.Access{Addr: s.target.Addr}, err)
+	return o.connectError(&role.Access{Addr: addr}, err)
 }
 
 // ServerPID implements role.LocalServer.

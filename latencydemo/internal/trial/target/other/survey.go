@@ -16,11 +16,17 @@ func (s *runningServer) inUse() *role.InUse {
 	if !s.trial.InUse {
 		return nil
 	}
-	inUse := &role.InUse{Tags: s.tags(), Own: s.target.Own().All(), PID: s.target.Pid}
+	inUse := &role.InUse{Tags: s.tags(), Own: s.target.Own().All(), PID: s.target.Pid, AllowUnchecked: s.plan.AllowUnchecked}
 	if s.target.Admin != nil {
 		inUse.Admin = s.target.Admin.String()
 	}
 	return inUse
+}
+
+// admit is driver.Server.Admitting. What the user accepts here, the survey then names or settles.
+func (s *runningServer) admit(look driver.Look) error {
+	_, err := harm.DoubtsIn(look, "").Admit(s.plan.AllowUnchecked)
+	return err
 }
 
 // Sites makes o a sut.Inhabited.
@@ -49,7 +55,23 @@ func (o *otherSystem) Sites(ctx context.Context, a *role.Access) ([]harm.Site, e
 	if survey == nil {
 		return nil, nil
 	}
-	return []harm.Site{{Survey: survey}}, nil
+	return []harm.Site{{Survey: survey, AllowUnchecked: a.Prepared.InUse.AllowUnchecked}}, nil
+}
+
+// Probe makes o a sut.Prober.
+func (o *otherSystem) Probe(ctx context.Context, a *role.Access) error {
+	prober, ok := o.system.(driver.Prober)
+	if !ok {
+		return nil
+	}
+	s, err := o.server(a)
+	if err == nil {
+		err = o.learn(a.Prepared)
+	}
+	if err != nil {
+		return err
+	}
+	return o.withAdvice(a.Addr, prober.Probe(ctx, &o.trial, s))
 }
 
 // surveyedServer returns the node at a.Addr, with all others as its Spare.

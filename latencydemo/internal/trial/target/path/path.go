@@ -77,6 +77,7 @@ func farPlanOf(p *runplan.Plan) (*runplan.Plan, error) {
 		return &far, nil
 	}
 	far.External, far.Login, far.Remains, far.UsersServer = s.External, s.Login, s.Remains, true
+	far.AllowUnchecked = p.AllowUnchecked || s.AllowUnchecked
 	far.Serve.ReadyTimeout = cmp.Or(s.ReadyTimeout, p.Serve.ReadyTimeout)
 	if s.System != c.System || !maps.Equal(s.SystemSet, c.SystemSet) { // the acks of the near end may contradict either
 		c.Acks = workload.AcksAuto

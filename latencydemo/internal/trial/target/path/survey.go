@@ -30,7 +30,7 @@ func (t *path) Sites(ctx context.Context, a *role.Access) ([]harm.Site, error) {
 		end.Reached = func() int64 { return t.arrived.Load() / int64(max(1, t.plan.Case.Fanout)) }
 	}
 	if len(near) > 0 && a.Addr == a.Far.Addr {
-		end.Survey = harm.Together(near[0].Survey, end.Survey)
+		end.Survey, end.AllowUnchecked = harm.Together(near[0].Survey, end.Survey), near[0].AllowUnchecked || end.AllowUnchecked
 		return far, nil
 	}
 	end.Label = farLabel

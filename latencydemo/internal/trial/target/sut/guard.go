@@ -14,6 +14,11 @@ type Inhabited interface {
 	Sites(ctx context.Context, a *role.Access) ([]harm.Site, error)
 }
 
+// Prober is a Target whose driver may have a check of its own, which publishes.
+type Prober interface {
+	Probe(ctx context.Context, a *role.Access) error
+}
+
 // NewGuard returns the guard for the load of p, or nil if t has nothing to guard.
 func NewGuard(ctx context.Context, p *runplan.Plan, t Target, a *role.Access) (*harm.Guard, error) {
 	inhabited, ok := t.(Inhabited)

@@ -33,7 +33,7 @@ func (Driver) Prepare(
 	if stream != "" && !s.StreamsNamed {
 		return natsserver.OwnNames(len(s.Streams)), nil, nil
 	}
-	if err := survey.CheckDeliveries(ctx, t, s, s.Streams); err == nil || s.StreamsNamed {
+	if _, err := survey.CheckDeliveries(ctx, t, s); err == nil || s.StreamsNamed {
 		return s.Streams, nil, err
 	}
 	return natsserver.OwnNames(len(s.Streams)), nil, nil
@@ -49,8 +49,10 @@ func (Driver) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (f
 		return facts, err
 	}
 	facts.Client = socket.ClientName(natsserver.Library, "questions")
-	if s.StreamsNamed && !t.Subscribes() && survey.MayBeDelivered(ctx, t, s) {
-		facts.NoListening = "a consumer that the user may not list could deliver to that subject"
+	if s.StreamsNamed && !t.Subscribes() {
+		if hidden, err := survey.CheckDeliveries(ctx, t, s); err != nil || hidden.Doubts != nil {
+			facts.NoListening = "a consumer that the user may not list could deliver to that subject"
+		}
 	}
 	stream, subject, err := storingStream(ctx, t, s)
 	if stream != "" {
@@ -58,10 +60,9 @@ func (Driver) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (f
 		if !s.StreamsNamed {
 			return facts, &driver.HintError{Err: errors.New(stored), Hint: "choose a subject with --stream"}
 		}
-		facts.Warnings = append(facts.Warnings, stored)
-	}
-	if err == nil && t.UsersServer && workload.Has(&t.Case, workload.PublishingSubscribers) {
-		err = checkNobodyAnswers(ctx, t, s, stream)
+		if facts.Warnings = append(facts.Warnings, stored); workload.Has(&t.Case, workload.PublishingSubscribers) {
+			_, err = checkStoredRequests(ctx, t, s, stream)
+		}
 	}
 	return facts, err
 }

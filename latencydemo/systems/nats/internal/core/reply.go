@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
 	"felix/latencydemo/systems/internal/socket"
@@ -80,12 +81,14 @@ func (r responder) Reply(_ context.Context, payload []byte) (driver.Ack, error) 
 	return driver.Accepted, nil
 }
 
-// checkNobodyAnswers sends a request to each subject before the trial has a responder. JetStream acks a request that it stores,
-// and a service of the user's may answer one too. Either would pass for a corrupt reply. storing names a stream that stores one
-// of the subjects, if any does.
-func checkNobodyAnswers(ctx context.Context, t *driver.Trial, s *driver.Server, storing string) error {
+// Probe implements driver.Prober. It sends a request to each subject before the trial has a responder. JetStream acks a request that it
+// stores, and a service of the user's may answer one too. Either would pass for a corrupt reply.
+func (Driver) Probe(ctx context.Context, t *driver.Trial, s *driver.Server) error {
+	if !workload.Has(&t.Case, workload.PublishingSubscribers) {
+		return nil
+	}
 	patience := 250 * time.Millisecond // only a silent subscriber takes it up: without any, the server says so at once
-	if storing != "" {
+	if storing, _, err := storingStream(ctx, t, s); err == nil && storing != "" {
 		if settled, err := checkStoredRequests(ctx, t, s, storing); settled {
 			return err
 		}

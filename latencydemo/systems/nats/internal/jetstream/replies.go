@@ -28,12 +28,16 @@ func chooseReplyPrefix(ctx context.Context, t *driver.Trial, s *driver.Server) e
 		return err
 	}
 	s.ReplyPrefix = s.Streams[0] + ".inbox." + s.TrialID
+	hint, asking := fmt.Sprintf("allow the user to subscribe to %s>", nats.InboxPrefix), driver.Look{}
+	asking.DoubtUnless("a stream stores the replies to "+s.ReplyPrefix+".>", "the answer to that question would go there too", hint)
+	if err := s.Admit(asking); err != nil {
+		return err
+	}
 	var storing string
 	err = natsserver.AskJetStream(ctx, t, s, func(ctx context.Context, js jetstream.JetStream) (err error) {
 		storing, err = js.StreamNameBySubject(ctx, s.ReplyPrefix+".>")
 		return err
 	})
-	hint := fmt.Sprintf("allow the user to subscribe to %s>", nats.InboxPrefix)
 	switch {
 	case err == nil:
 		return &driver.HintError{Err: fmt.Errorf("stream %s would store the replies to %s.>", storing, s.ReplyPrefix), Hint: hint}

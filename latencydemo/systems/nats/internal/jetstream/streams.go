@@ -154,7 +154,10 @@ func (Driver) Prepare(
 	defer cancel()
 	interruption := ctx.Err
 	elected := func() error { return awaitLeader(ctx, t, s) }
-	undelivered := sync.OnceValue(func() error { return survey.CheckDeliveries(ctx, t, s, s.Streams) })
+	undelivered := sync.OnceValue(func() error {
+		hidden, err := survey.CheckDeliveries(ctx, t, s)
+		return cmp.Or(err, s.Admit(hidden))
+	})
 	err = natsserver.AskJetStream(lasting, t, s, func(ctx context.Context, js jetstream.JetStream) error {
 		if js.Conn().ConnectedClusterName() != "" {
 			if err := elected(); err != nil {

@@ -1,7 +1,6 @@
 package survey
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,22 +10,11 @@ import (
 	"felix/latencydemo/systems/nats/internal/natsserver"
 )
 
-// CheckDeliveries refuses subjects to which a push consumer delivers. A subscriber there, or a new stream, would consume its messages.
-// It passes over what the server does not tell, of which the survey speaks.
-func CheckDeliveries(ctx context.Context, t *driver.Trial, s *driver.Server, subjects []string) error {
-	_, err := askDeliveries(ctx, t, s, subjects)
-	return err
-}
-
-// MayBeDelivered reports whether the server hides a consumer that may deliver to a subject of the trial.
-func MayBeDelivered(ctx context.Context, t *driver.Trial, s *driver.Server) bool {
-	hidden, err := askDeliveries(ctx, t, s, s.Streams)
-	return hidden || err != nil
-}
-
-func askDeliveries(ctx context.Context, t *driver.Trial, s *driver.Server, subjects []string) (hidden bool, _ error) {
+// CheckDeliveries refuses subjects of the trial to which a push consumer delivers. A subscriber there, or a new stream, would consume its
+// messages. hidden has a doubt if the server does not tell of all consumers.
+func CheckDeliveries(ctx context.Context, t *driver.Trial, s *driver.Server) (hidden driver.Look, _ error) {
 	if !t.InUse {
-		return false, nil
+		return hidden, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, clients.ConnectTimeout) // a cluster without a leader never answers
 	defer cancel()
@@ -36,12 +24,18 @@ func askDeliveries(ctx context.Context, t *driver.Trial, s *driver.Server, subje
 		if err := v.checkAnswers(ctx); err != nil {
 			return err
 		}
-		return v.checkDeliveries(ctx, subjects)
+		return v.checkDeliveries(ctx, s.Streams)
 	})
 	if _, found := errors.AsType[*driver.HintError](err); found {
-		return false, err
+		return hidden, err
+	} else if err != nil && !lacksJetStream(err) {
+		v.doubtDeliveries(err)
 	}
-	return err != nil && !lacksJetStream(err) || len(v.doubts) > 0, nil
+	return v.always, nil
+}
+
+func (v *survey) doubtDeliveries(err error) {
+	v.always.DoubtUnless("the run takes the messages of a consumer that delivers to "+v.server.Streams[0], whyUnlisted("the consumers", err), remedyFor(err))
 }
 
 // checkDeliveries returns a *driver.HintError if a consumer delivers to one of the subjects. It notes a doubt if some are not listed.
@@ -71,8 +65,7 @@ func (v *survey) checkDeliveries(ctx context.Context, subjects []string) error {
 		}
 	}
 	if err = errors.Join(err, errors.Join(errs...)); err != nil {
-		why, _ := whyUnlisted("the consumers", err)
-		v.doubt("the run takes the messages of a consumer that delivers to %s, because %s", subjects[0], cmp.Or(why, "JetStream does not answer"))
+		v.doubtDeliveries(err)
 	}
 	return nil
 }

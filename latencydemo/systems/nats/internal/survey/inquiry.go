@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
 	"felix/latencydemo/systems/nats/internal/natsserver"
@@ -146,15 +147,12 @@ func askList[Item any](ctx context.Context, q *inquiry, call string, args questi
 	return items, err
 }
 
-// whyUnlisted returns why a list of things is not whole, if err says that. Any other error is passed on.
-func whyUnlisted(things string, err error) (string, error) {
-	switch {
-	case denied(err):
-		return "the user may not list " + things, nil
-	case errors.Is(err, errIncomplete):
-		return "the cluster has not listed all of " + things, nil
-	}
-	return "", err
+// isUnlisted reports whether the server works, but has not given a whole list.
+func isUnlisted(err error) bool { return denied(err) || errors.Is(err, errIncomplete) }
+
+// whyUnlisted returns why a list of things is not whole.
+func whyUnlisted(things string, err error) string {
+	return phrase.Either(denied(err), "the user may not list ", "JetStream has not listed all of ") + things
 }
 
 func denied(err error) bool { return errors.Is(err, nats.ErrPermissionViolation) }

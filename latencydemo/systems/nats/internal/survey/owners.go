@@ -45,21 +45,22 @@ func (o *owners) begin(ctx context.Context, q *inquiry, l *loadedStream) (err er
 	return err
 }
 
-// renew looks at what has come since. To read the load would cost the server as much as another subscriber. So where the subscribers
+// renew looks at what has come since. To read the load would cost the server as much as another subscriber. So where subscribers
 // notice others on the subjects of the load, it looks only at the other subjects.
 func (o *owners) renew(ctx context.Context, q *inquiry, l *loadedStream) (err error) {
 	if o.others || o.cleared == l.info.State.LastSeq {
 		return nil
 	}
 	filters := []string{o.filter}
-	if l.trial.End == driver.BothEnds && !slices.ContainsFunc(l.parts, func(p *loadedSubjects) bool { return p.route.vague }) {
+	if l.trial.End == driver.BothEnds && l.trial.Subscribes() && !slices.ContainsFunc(l.parts, func(p *loadedSubjects) bool { return p.route.vague }) {
 		if filters, err = l.subjectsBesideLoad(ctx, q, o.filter); err != nil {
 			return err
 		}
 	}
 	for _, filter := range filters {
 		if o.others, err = l.search(ctx, q, filter, o.cleared+1); turnedDown(err) {
-			l.doubt("the user may not read that stream")
+			l.doubt("the user may not read that stream", askingRights)
+			return nil
 		} else if o.others || err != nil {
 			return err
 		}

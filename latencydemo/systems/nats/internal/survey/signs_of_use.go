@@ -81,7 +81,7 @@ func (u *SignsOfUse) consumer(ctx context.Context, info *jetstream.StreamInfo) (
 // copier does without the right to list the streams: if the stream has only messages of the run, a copy of it loses nothing.
 func (u *SignsOfUse) copier(ctx context.Context, info *jetstream.StreamInfo) (_ string, err error) {
 	if u.wirings == nil {
-		if u.wirings, err = u.inquiry.wirings(ctx); err != nil && !denied(err) && !errors.Is(err, errIncomplete) {
+		if u.wirings, err = u.inquiry.wirings(ctx); err != nil && !isUnlisted(err) {
 			return "", err
 		}
 	}

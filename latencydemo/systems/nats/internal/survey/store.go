@@ -45,7 +45,7 @@ func storeName(storage jetstream.StorageType) string { return strings.ToLower(st
 func (v *survey) pollStores(ctx context.Context) (rooms []driver.Room, err error) {
 	account, err := ask[*jetstream.AccountInfo](ctx, v.inquiry, "INFO", question{})
 	if denied(err) {
-		v.doubt("the load fills the stores of JetStream, because the user may not publish to %sINFO", jetstream.DefaultAPIPrefix)
+		v.always.DoubtUnless("the load fills the stores of JetStream", "the user may not publish to $JS.API.INFO", askingRights)
 	} else if err != nil {
 		return nil, err
 	}
@@ -84,15 +84,14 @@ func (v *survey) pollStores(ctx context.Context) (rooms []driver.Room, err error
 
 // doubtStore states the widest doubt about a store. A lone server reserves the limit of an account in its own.
 func (v *survey) doubtStore(storage jetstream.StorageType, ofServer driver.Told[usage], accountHasLimit bool) {
-	switch name, why := storeName(storage), ofServer.WhyUnknown(); {
-	case v.clustered() && accountHasLimit:
-		v.doubt("the load fills the %s store of a node within the account's limit, because a cluster does not tell those of its nodes", name)
+	switch name := storeName(storage); {
 	case v.clustered():
-		v.doubt("the load fills the %s store of a node, because the account has no limit, and a cluster does not tell those of its nodes", name)
-	case why != "" && !accountHasLimit:
-		v.doubt("the load fills the server's %s store, because %s", name, why)
+		v.always.Doubt("the load fills the "+name+" store of a node", "a cluster does not tell those of its nodes")
+	case ofServer.WhyUnknown() != "" && !accountHasLimit:
+		ofServer.OrDoubt(&v.always, "the load fills the server's "+name+" store")
 	case storage == jetstream.FileStorage && !v.seesDisk():
-		v.doubt("the load fills the server's disk within the limit of its store, because NATS does not tell how much is free there")
+		v.always.DoubtUnless("the load fills the server's disk within the limit of its store", "NATS does not tell how much is free there",
+			"run the bench on the server's machine and as its user, or measure a stream with storage=memory")
 	}
 }
 
@@ -182,14 +181,14 @@ func (v *survey) accountHeadroom(account *jetstream.AccountInfo, storage jetstre
 	return rooms
 }
 
-const needsAdmin = "its size is not known without --broker-admin"
+const needsAdmin, addAdmin = "only the monitoring port tells its size", "name that port with --broker-admin"
 
 // usageOnPage takes a page that may be nil.
 func usageOnPage(page *natsserver.Varz, storage jetstream.StorageType) driver.Told[usage] {
 	var u usage
 	switch {
 	case page == nil:
-		return driver.Unknown[usage](needsAdmin)
+		return driver.Unknown[usage](needsAdmin).Unless(addAdmin)
 	case page.JetStream.Config == nil:
 	case storage == jetstream.MemoryStorage:
 		u = usage{limit: page.JetStream.Config.MaxMemory, used: page.JetStream.Stats.Memory}

@@ -115,7 +115,7 @@ func (l *loadedStream) poll(ctx context.Context, q *inquiry) error {
 	}
 	if l.info, l.seen = info, (driver.Look{}); l.dropsOld() {
 		if turnedOver := info.State.FirstSeq > l.owners.cleared+1; turnedOver && !l.owners.others && !l.frees() {
-			l.doubt("that stream has turned over between two questions")
+			l.doubt("that stream has turned over between two questions", l.hint)
 		}
 		if err := l.owners.renew(ctx, q, l); err != nil {
 			return err
@@ -135,8 +135,8 @@ func (l *loadedStream) poll(ctx context.Context, q *inquiry) error {
 	return err
 }
 
-func (l *loadedStream) doubt(because string) {
-	l.seen.Doubt("the load pushes out what others write to stream "+l.info.Config.Name+" during the run", because)
+func (l *loadedStream) doubt(because, remedy string) {
+	l.seen.DoubtUnless("the load pushes out what others write to stream "+l.info.Config.Name+" during the run", because, remedy)
 }
 
 // lengths returns the limits of the whole stream.

@@ -24,6 +24,9 @@ func (p *loadedSubjects) poll(ctx context.Context, q *inquiry, l *loadedStream) 
 	c, load := &l.info.Config, &l.trial.Case
 	if !c.DiscardNewPerSubject {
 		if err := p.renew(ctx, q, l); err != nil || !p.others {
+			if !l.trial.Subscribes() {
+				l.doubt("no subscriber would notice them before "+natsserver.SetMaxPerSubject+" removes them", l.hint)
+			}
 			return err
 		}
 	}

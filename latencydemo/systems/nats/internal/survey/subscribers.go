@@ -1,11 +1,15 @@
 package survey
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"strconv"
+	"strings"
 
 	"github.com/nats-io/nats.go"
 
+	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
 )
@@ -17,7 +21,7 @@ var nobody = driver.Known[int64](0)
 func (v *survey) otherSubscribers(ctx context.Context) driver.Told[int64] {
 	untold := driver.Unknown[int64]("the server does not tell who subscribes")
 	if v.server.StreamsNamed || v.trial.End != driver.BothEnds {
-		return untold
+		return untold.Unless(phrase.Either(v.trial.End == driver.BothEnds, clients.WayOut(v.trial), ""))
 	}
 	return v.server.BeforeClients("subscribers", func() driver.Told[int64] {
 		return clients.CountSubscribers(v.trial, v.server, '.', func(subject string) driver.Told[int64] {
@@ -25,14 +29,15 @@ func (v *survey) otherSubscribers(ctx context.Context) driver.Told[int64] {
 				return checkUnsubscribed(ctx, v.inquiry.conn, subject, clients.Marker(v.trial))
 			})
 			if err != nil {
-				return untold
+				return untold.Unless(phrase.Either(denied(err), askingRights, ""))
 			}
 			return nobody
 		})
 	})
 }
 
-// checkUnsubscribed sends a request, and returns nil if the server answers that it has no responders. It does so before its next PONG.
+// checkUnsubscribed sends a request, and returns nil if the server answers that it has no responders, or forbids the subject, which the
+// check of the server then reports. It does either before its next PONG.
 func checkUnsubscribed(ctx context.Context, conn *nats.Conn, subject string, marker []byte) error {
 	replies, err := conn.SubscribeSync(conn.NewInbox())
 	if err != nil {
@@ -41,8 +46,9 @@ func checkUnsubscribed(ctx context.Context, conn *nats.Conn, subject string, mar
 	if err := errors.Join(conn.PublishRequest(subject, replies.Subject, marker), conn.FlushWithContext(ctx)); err != nil {
 		return err
 	}
-	if _, err := replies.NextMsg(0); !errors.Is(err, nats.ErrNoResponders) {
-		return errors.New("somebody may subscribe")
+	forbidden := denied(conn.LastError()) && strings.Contains(conn.LastError().Error(), strconv.Quote(subject))
+	if _, err := replies.NextMsg(0); !errors.Is(err, nats.ErrNoResponders) && !forbidden {
+		return cmp.Or(conn.LastError(), errors.New("somebody may subscribe"))
 	}
 	return nil
 }

@@ -6,11 +6,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -32,9 +30,8 @@ type survey struct {
 	inquiry  *inquiry // nil after an error
 	streams  []*loadedStream
 	stores   stores
-	doubts   []string       // those that hold for the whole run
-	unknown  []driver.Room  // the streams whose limits the server does not tell
-	unlisted string         // why there may be further copies, or ""
+	always   driver.Look    // the doubts that hold for the whole run, and the streams whose limits the server does not tell
+	unlisted error          // why there may be further copies, or nil
 	filled   clients.Filled // of the stores
 }
 
@@ -71,17 +68,12 @@ func OfCore(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Surv
 		}
 		return v.checkDeliveries(ctx, s.Streams) // for its doubt: Prepare has refused what it finds
 	})
-	var harms, reasons []string
-	if others := v.otherSubscribers(briefly); others != nobody {
-		harms, reasons = []string{"a slow subscriber of " + s.Streams[0] + " is cut off"}, []string{others.WhyUnknown()}
-	}
-	if err != nil && !lacksJetStream(err) {
+	if err != nil && !lacksJetStream(err) { // to ask for subscribers takes a message, which such a stream would store
 		v.streams = nil
-		harms = append(harms, "a stream stores "+s.Streams[0]+" and overflows, or a consumer delivers to it")
-		reasons = append(reasons, phrase.Either(denied(err), "the user may not ask JetStream", "JetStream does not answer"))
-	}
-	if len(harms) > 0 {
-		v.doubt("%s, because %s", strings.Join(harms, " or that "), phrase.List(reasons))
+		v.always.DoubtUnless("a stream stores "+s.Streams[0]+" and overflows, a consumer delivers to it, or a slow subscriber is cut off",
+			phrase.Either(denied(err), "the user may not ask JetStream", "JetStream does not answer"), remedyFor(err))
+	} else {
+		v.otherSubscribers(briefly).OrDoubt(&v.always, "a slow subscriber of "+s.Streams[0]+" is cut off")
 	}
 	if len(v.streams) == 0 {
 		v.Close()
@@ -115,12 +107,16 @@ func newSurvey(t *driver.Trial, s *driver.Server) *survey {
 // refuse notes a stream into which no load can be shown to fit.
 func (v *survey) refuse(name, because, right string) {
 	hint := clients.WayOut(v.trial) + "; or let the user publish to " + jetstream.DefaultAPIPrefix + right
-	v.unknown = append(v.unknown, driver.Room{Name: name, WhenFull: driver.DropsOld, Unknown: because, Hint: hint})
+	v.always.Rooms = append(v.always.Rooms, driver.Room{Name: name, WhenFull: driver.DropsOld, Unknown: because, Hint: hint})
 }
 
-func (v *survey) doubt(format string, args ...any) {
-	v.doubts = phrase.Distinct(append(v.doubts, fmt.Sprintf(format, args...)))
+// remedyFor returns what settles a doubt after a question to JetStream has failed.
+func remedyFor(err error) string {
+	return phrase.Either(denied(err), askingRights, "try again when JetStream answers")
 }
+
+const askingRights = "let the user subscribe to _INBOX.>, and publish to INFO, STREAM.NAMES, STREAM.LIST, STREAM.INFO.*, " +
+	"STREAM.MSG.GET.* and CONSUMER.LIST.* below $JS.API"
 
 // asking calls do with v.inquiry connected.
 func (v *survey) asking(ctx context.Context, do func(context.Context) error) (err error) {
@@ -165,9 +161,8 @@ func (v *survey) findStreams(ctx context.Context) error {
 	}
 	var all []wiring
 	if v.server.StreamsNamed && len(slices.Concat(storing...)) > 0 {
-		all, err = v.inquiry.wirings(ctx)
-		if v.unlisted, err = whyUnlisted("the streams", err); err != nil {
-			return err
+		if all, v.unlisted = v.inquiry.wirings(ctx); v.unlisted != nil && !isUnlisted(v.unlisted) {
+			return v.unlisted
 		}
 	}
 	for i, subject := range subjects {
@@ -194,16 +189,16 @@ func (v *survey) findOwners(ctx context.Context) error {
 		if err := l.begin(ctx, v.inquiry); err != nil {
 			return err
 		}
-		if l.own || v.unlisted == "" {
+		if l.own || v.unlisted == nil {
 			continue
 		}
-		copied := owners{filter: natsserver.AnyTokens}
+		copied, why := owners{filter: natsserver.AnyTokens}, whyUnlisted("the streams", v.unlisted)
 		if err := copied.begin(ctx, v.inquiry, l); err != nil {
 			return err
 		} else if copied.others {
-			v.refuse("a copy of stream "+l.first.Config.Name, v.unlisted, "STREAM.LIST")
+			v.refuse("a copy of stream "+l.first.Config.Name, why, "STREAM.LIST")
 		}
-		v.doubt("the load overflows a stream that copies it, because %s", v.unlisted)
+		v.always.DoubtUnless("the load overflows a stream that copies it", why, remedyFor(v.unlisted))
 	}
 	return nil
 }
@@ -247,8 +242,8 @@ func (v *survey) follow(ctx context.Context, info *jetstream.StreamInfo, r route
 		l.hint = v.streamNamed(passed[0]).hint
 	}
 	if !l.own && len(passed) == 0 && v.mayOverrunIngest() {
-		v.doubt("the server drops messages of others on their way into stream %s, "+
-			"because no ack keeps the load below max_buffered_msgs and max_buffered_size", c.Name)
+		v.always.DoubtUnless("the server drops messages of others on their way into stream "+c.Name,
+			"no ack keeps the load below max_buffered_msgs and max_buffered_size", "give a lower --rate")
 	}
 	l.unconfirmed = l.unconfirmed || !l.read || v.trial.Case.Acks == driver.AcksNone
 	l.addRoute(r)
@@ -307,7 +302,7 @@ func (v *survey) loaded(info *jetstream.StreamInfo) *loadedStream {
 	l := &loadedStream{trial: v.trial, first: info, info: info, hint: clients.WayOut(v.trial), ways: map[int]int{}}
 	l.own, l.owners.filter = v.trial.End == driver.BothEnds && info.Config.Description == StreamMark(v.server), natsserver.AnyTokens
 	if !l.own && info.State.Consumers > 0 {
-		v.doubts = append(v.doubts, clients.ExpiryDoubt("stream "+name, "max_age", info.Config.MaxAge)...)
+		clients.DoubtExpiry(&v.always, v.trial, "stream "+name, "max_age", info.Config.MaxAge)
 	}
 	v.streams = append(v.streams, l)
 	return l
@@ -315,7 +310,7 @@ func (v *survey) loaded(info *jetstream.StreamInfo) *loadedStream {
 
 func (v *survey) Look(ctx context.Context) (poll driver.Look, err error) {
 	if len(v.streams) == 0 {
-		return driver.Look{Rooms: v.unknown, Doubts: v.doubts}, nil
+		return v.always, nil
 	}
 	err = v.asking(ctx, func(ctx context.Context) error {
 		if poll.Rooms, err = v.pollStores(ctx); err != nil {
@@ -331,10 +326,9 @@ func (v *survey) Look(ctx context.Context) (poll driver.Look, err error) {
 	for i, room := range poll.Rooms {
 		poll.Rooms[i] = v.filled.Note(room)
 	}
-	poll.Rooms = append(poll.Rooms, v.unknown...)
+	poll.Add(v.always)
 	for _, l := range v.streams {
-		poll.Rooms, poll.Doubts = append(poll.Rooms, l.seen.Rooms...), append(poll.Doubts, l.seen.Doubts...)
+		poll.Add(l.seen)
 	}
-	poll.Doubts = phrase.Distinct(append(poll.Doubts, v.doubts...))
 	return poll, nil
 }

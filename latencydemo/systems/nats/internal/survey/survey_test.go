@@ -34,7 +34,7 @@ func TestLimitsThatCannotBeWatchedAreDoubts(t *testing.T) {
 		err := v.follow(t.Context(), info, route{}, nil, nil)
 		var got []string
 		for _, limit := range []string{"max_buffered_msgs", "max_age"} {
-			if strings.Contains(strings.Join(v.doubts, "\n"), limit) {
+			if strings.Contains(strings.Join(v.always.Doubts, "\n"), limit) {
 				got = append(got, limit)
 			}
 		}

@@ -32,6 +32,8 @@ type Broker struct {
 	streamList []*stream    // all streams, indexed by id
 	tenants    []*tenantUse // tenants that have a stream
 
+	tenantsByName map[string]*tenantUse
+
 	joinLimits wire.JoinLimits
 	ingress    *ingress // queues publishes and fans them out to the subscriptions
 	shards     []*shard // fan-out threads (Config.CoreShards); immutable after the first Serve
@@ -58,13 +60,21 @@ type Broker struct {
 	subscribesAccepted atomic.Uint64
 	subscribesRefused  atomic.Uint64
 
-	stopping  context.Context // cancelled when Shutdown or Close begins
-	beginStop context.CancelFunc
-	serving   group                    // goroutines that serve connections
-	onStep    atomic.Pointer[stepHook] // set by tests
+	stopping   context.Context // cancelled when Shutdown or Close begins
+	beginStop  context.CancelFunc
+	keeping    context.Context // cancelled when the connections have been closed, and no client can go on any more
+	endKeeping context.CancelFunc
+	serving    group                    // goroutines that serve connections
+	writers    group                    // of the subscriptions that have something left to write
+	onStep     atomic.Pointer[stepHook] // set by tests
+
+	// While a drain keeps state for clients that can go on with another connection, it takes their connections and streams.
+	// lateSilence is set then, and is how long messages may wait for a silent one.
+	lateSilence    atomic.Pointer[time.Duration]
+	resumedLedgers atomic.Uint64
 
 	mu         sync.Mutex    // guards all fields below
-	closed     bool          // Shutdown or Close has begun: no new connections are accepted
+	closed     bool          // Shutdown or Close has begun
 	watchEnded chan struct{} // closed when the watch goroutine exits; nil if it never started
 	open       map[*conn]struct{}
 
@@ -111,6 +121,7 @@ func New(cfg Config) (*Broker, error) {
 	b.createTenantsAndStreams()
 	b.verifier.Store(&b.cfg.Verifier)
 	b.stopping, b.beginStop = context.WithCancel(context.Background())
+	b.keeping, b.endKeeping = context.WithCancel(context.Background())
 	return b, nil
 }
 
@@ -119,17 +130,20 @@ func New(cfg Config) (*Broker, error) {
 func (b *Broker) createTenantsAndStreams() {
 	names := b.cfg.tenants()
 	b.subscriberTotal = newTotalBudget(b.cfg.SubscriberQueueMaxBytesTotal, len(names))
-	byName := make(map[string]*tenantUse, len(names))
+	b.tenantsByName = make(map[string]*tenantUse, len(names))
 	for i, name := range names {
 		tenant := &tenantUse{tenant: name, subscribers: b.subscriberTotal.shares[i]}
-		byName[name] = tenant
+		tenant.unconfirmed.Max = b.subscriberTotal.Share
+		tenant.ledgers.maxBytes = max(leastLedgerBytes, divideAmongTenants(b.cfg.PubInflightBytes, len(names)).Share)
+		tenant.ledgers.byName = map[string]*ledger{}
+		b.tenantsByName[name] = tenant
 		b.tenants = append(b.tenants, tenant)
 	}
 	for _, scope := range b.cfg.Streams {
 		if b.streams[scope] != nil {
 			continue // listed twice
 		}
-		tenant := byName[scope.Tenant]
+		tenant := b.tenantsByName[scope.Tenant]
 		id := uint64(len(b.streamList))
 		s := newStream(b, id, scope, tenant)
 		tenant.streams = append(tenant.streams, s)
@@ -163,17 +177,11 @@ func (b *Broker) Serve(ctx context.Context, l *endpoint.Listener) error {
 		// must be closed or served all the same, because nobody else can accept it any more.
 		client, err := l.Accept(ctx)
 		accepted := err == nil
-		if b.stopping.Err() != nil {
-			if accepted {
-				closeForShutdown(client)
-			}
-			if err := l.StopAccepting(); err != nil {
-				return fmt.Errorf("stop accepting: %w", err)
-			}
-			return nil
-		}
 		if accepted {
 			b.startConn(client)
+		}
+		if b.stopping.Err() != nil {
+			return b.stopAccepting(l)
 		}
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -182,6 +190,24 @@ func (b *Broker) Serve(ctx context.Context, l *endpoint.Listener) error {
 			return fmt.Errorf("accept: %w", err)
 		}
 	}
+}
+
+// stopAccepting refuses further connections, after the drain if clients may come back during it.
+func (b *Broker) stopAccepting(l *endpoint.Listener) error {
+	if b.lateSilence.Load() == nil || !b.serving.add() {
+		if err := l.StopAccepting(); err != nil {
+			return fmt.Errorf("stop accepting: %w", err)
+		}
+		return nil
+	}
+	go func() {
+		defer b.serving.done()
+		for client, err := l.Accept(b.keeping); err == nil; client, err = l.Accept(b.keeping) {
+			b.startConn(client)
+		}
+		_ = l.StopAccepting() // closing the listener would report the same
+	}()
+	return nil
 }
 
 // startBackgroundWork starts the shards and the watch goroutine, unless they are already running or
@@ -199,7 +225,8 @@ func (b *Broker) startBackgroundWork() {
 // queues only 32 new connections for Accept and refuses the rest.
 func (b *Broker) startConn(client *transport.Conn) {
 	c := newConn(b, client)
-	if !b.registerConn(c) {
+	late, ok := b.registerConn(c)
+	if !ok {
 		closeForShutdown(client)
 		return
 	}
@@ -211,7 +238,13 @@ func (b *Broker) startConn(client *transport.Conn) {
 		if oldest != nil {
 			oldest.closeOverLimit(transport.CodeLimit, why)
 		}
+		var watching sync.WaitGroup
+		if late {
+			c.stopReading()
+			watching.Go(func() { c.closeIfVanished(nil, *b.lateSilence.Load(), b.keeping.Done()) })
+		}
 		c.serve()
+		watching.Wait()
 		// The connection has ended, but the transport may still be cleaning up.
 		c.quic.Close(transport.CodeDone, "")
 		b.removeConn(c)
@@ -223,16 +256,16 @@ func closeForShutdown(client *transport.Conn) {
 	_ = client.Close(transport.CodeShutdown, errShuttingDown.Error()) // an error would change nothing
 }
 
-// registerConn adds c to the open connections, and its goroutine to b.serving. It returns false if
-// the broker is closed.
-func (b *Broker) registerConn(c *conn) bool {
+// registerConn adds c to the open connections, and its goroutine to b.serving. A late one has come during a drain. ok is false
+// if the broker takes no more connections.
+func (b *Broker) registerConn(c *conn) (late, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.closed || !b.serving.add() {
-		return false
+	if b.closed && b.lateSilence.Load() == nil || !b.serving.add() {
+		return false, false
 	}
 	b.open[c] = struct{}{}
-	return true
+	return b.closed, true
 }
 
 // removeConn removes an ended connection and keeps its counts for Stats.

@@ -20,7 +20,7 @@ func BenchmarkFanout(b *testing.B) {
 					sub := addTestSubscription(br, st, &testSink{}, true)
 					sub.conn.rtt = func() time.Duration { return 200 * time.Microsecond }
 					subs = append(subs, sub)
-					go func() { sub.writeLoop(); done <- struct{}{} }()
+					go func() { sub.run(); done <- struct{}{} }()
 				}
 				woken := make(chan struct{}, 1)
 				w := waiter{ready: func() { woken <- struct{}{} }}

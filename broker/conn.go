@@ -18,7 +18,7 @@ import (
 // has a reader goroutine, and each subscription a writer goroutine. All of them have ended when
 // serve returns.
 //
-// A graceful shutdown has two steps: stopReading ends the readers, and drainSubscriptions ends the
+// A graceful shutdown has two steps: stopReading ends the readers, and Broker.drainSubscriptions ends the
 // writers.
 type conn struct {
 	// Immutable.
@@ -33,6 +33,7 @@ type conn struct {
 
 	// Goroutines.
 	readers      group
+	lateReaders  group // of the streams that are opened after stopReading
 	writers      group
 	readersEnded chan struct{} // closed when the connection and all its readers have ended
 
@@ -97,6 +98,7 @@ func (c *conn) serve() {
 	c.acceptBidi()
 	uni.Wait()
 	<-c.readers.close()
+	<-c.lateReaders.close()
 	close(c.readersEnded)
 	<-c.writers.close()
 }
@@ -135,7 +137,7 @@ func (c *conn) addStream(s *clientStream) {
 	defer c.mu.Unlock()
 	c.broker.clientStreams.Add(1)
 	c.streams[s] = struct{}{}
-	if c.draining {
+	if c.draining && !s.late {
 		s.recv.SetReadDeadline(longAgo)
 	}
 }
@@ -156,12 +158,12 @@ func (c *conn) isDraining() bool {
 // longAgo is a deadline in the past, used to interrupt a Read.
 var longAgo = time.Unix(1, 0)
 
-// setReadDeadline sets the read deadline of a stream. It does nothing once stopReading has been
-// called.
+// setReadDeadline sets the read deadline of a stream. It does nothing if stopReading has
+// stopped that.
 func (c *conn) setReadDeadline(s *clientStream, t time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.draining {
+	if !c.draining || s.late {
 		s.recv.SetReadDeadline(t)
 	}
 }
@@ -172,23 +174,12 @@ func (c *conn) stopReading() <-chan struct{} {
 	c.mu.Lock()
 	c.draining = true
 	for s := range c.streams {
-		s.recv.SetReadDeadline(longAgo)
-	}
-	c.mu.Unlock()
-	return c.readers.close()
-}
-
-// drainSubscriptions makes every subscription flush its queues and write its end. The
-// returned channel is closed when all have done so.
-func (c *conn) drainSubscriptions() <-chan struct{} {
-	c.mu.Lock()
-	for _, sub := range c.subs {
-		if sub != nil {
-			sub.drain()
+		if !s.late {
+			s.recv.SetReadDeadline(longAgo)
 		}
 	}
 	c.mu.Unlock()
-	return c.writers.close()
+	return c.readers.close()
 }
 
 // maxAuthenticating limits how many streams of a connection may authenticate at the same time.
@@ -252,12 +243,20 @@ func (c *conn) endAuthentication() {
 func (c *conn) startWaitingStreams() {
 	for c.auth.waiting.Len() > 0 && c.auth.authenticating < maxAuthenticating {
 		s := c.auth.waiting.Pop()
-		if !c.readers.add() { // the broker is shutting down, or the connection has ended
-			s.cancel(transport.CodeShutdown)
-			continue
+		readers := &c.readers
+		if !readers.add() { // the broker is shutting down, or the connection has ended
+			if readers = &c.lateReaders; c.broker.lateSilence.Load() == nil || !readers.add() {
+				s.cancel(transport.CodeShutdown)
+				continue
+			}
 		}
 		c.auth.authenticating++
-		go newClientStream(c, s.recv, s.send).serve()
+		stream := newClientStream(c, s.recv, s.send)
+		stream.late = readers == &c.lateReaders
+		go func() {
+			defer readers.done()
+			stream.serve()
+		}()
 	}
 }
 

@@ -112,6 +112,7 @@ type notices struct {
 	overtakenAt uint64 // and says this with it
 	known       uint64 // the client can tell the fate of each message below this offset
 	holeEnd     uint64 // the offset that follows the newest dropped message
+	recovered   uint64 // dropped messages that a handover has replayed
 
 	ingressBefore uint64 // stream.lostAtIngress when the subscription began
 	ingress       uint64 // its rise since then
@@ -164,7 +165,7 @@ func (s *subscription) writeNotice(end bool) {
 	notice := wire.EventNotice{
 		Offset:         n.known,
 		DroppedIngress: n.ingress,
-		DroppedQueue:   s.queue.dropped,
+		DroppedQueue:   s.queue.dropped - min(n.recovered, s.queue.dropped),
 		DroppedWriter:  s.outbox.dropped,
 		CaughtUp:       n.caughtUp,
 		OvertakenAt:    n.overtakenAt,

@@ -191,10 +191,10 @@ func (in *ingress) resumeConnLine(connBudget *budget) {
 	}
 }
 
-// giveUp cancels a wait, because the connection has ended (connGone) or the wait has timed out. It
+// giveUp cancels a wait, and passes the publish to count, which is nil if the client will send it again. It
 // returns the limit that the publish was waiting for, and the caller owns the batch again. If the
 // publish has been admitted in the meantime, giveUp returns reasonNone and the ingress keeps the batch.
-func (in *ingress) giveUp(a *admissionWait, connGone bool) reason {
+func (in *ingress) giveUp(a *admissionWait, count func(*batch, *lane, reason)) reason {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	limit := a.limit
@@ -205,10 +205,8 @@ func (in *ingress) giveUp(a *admissionWait, connGone bool) reason {
 	b, l := a.batch, a.lane // saved first, because endWait clears them
 	in.undoSteps(a)
 	in.endWait(a)
-	if connGone {
-		in.countGone(b, l, limit)
-	} else {
-		in.countRejected(b, l, limit)
+	if count != nil {
+		count(b, l, limit)
 	}
 	return limit
 }

@@ -74,7 +74,11 @@ func (r *reader) publish(l *lane, b *batch, policy enqueuePolicy, done <-chan st
 			gone = true
 		case <-expired:
 		}
-		why = r.bench.giveUp(&r.wait, gone)
+		count := r.bench.countRejected
+		if gone {
+			count = r.bench.countGone
+		}
+		why = r.bench.giveUp(&r.wait, count)
 	}
 	if why != reasonNone {
 		b.release()

@@ -40,6 +40,7 @@ type clientStream struct {
 	held    int64   // bytes that count against Config.UnfinishedMaxBytes; see takeBytes
 
 	wasReset bool // the broker has reset both directions
+	late     bool // it was opened after the broker began to stop, and may only go on with what the client had
 
 	watched frames.Watch            // detects stalled frames; used only by Broker.watch
 	tooSlow atomic.Pointer[refusal] // set when Broker.watch ends the stream of a slow client
@@ -49,6 +50,13 @@ type clientStream struct {
 	notices bool   // the client takes more than plain version 1
 	joined  bool   // the latest wire.PublishJoined was on
 	series  wire.Series
+	turn    *streamTurn // in that series; nil without one
+
+	// For a client that can go on with another connection.
+	resumes      *tenantUse // keeps what that takes; nil unless wire.Auth.Resumes was granted
+	refusalsRead *uint64    // wire.Auth.Refusals
+	ledger       *ledger    // nil unless the stream also has its turn in a series
+	confirmed    uint64     // the Batches of the last receipt
 
 	receipt     wire.PublishReceipt // counts the publishes without acks
 	owesReceipt bool                // a shutdown sends it
@@ -94,22 +102,27 @@ func newClientStream(c *conn, recv *unreadMeter, send *quic.Stream) *clientStrea
 	return s
 }
 
-// serve runs the stream until it ends. The caller has already added the stream to conn.readers and
-// counted it as authenticating; serve undoes both.
+// serve runs the stream until it ends. The caller has counted it as authenticating, which serve undoes.
 func (s *clientStream) serve() {
-	defer s.conn.readers.done()
 	defer s.conn.removeStream(s)
 	defer s.in.Close()
 	defer s.returnAllBytes()
 	if s.replies.ackOnCommit {
 		// Replies may have to wait for a fan-out. The end of the connection ends these waits too.
-		unhook := context.AfterFunc(s.conn.quic.Context(), s.replies.close)
+		unhook := context.AfterFunc(s.conn.quic.Context(), s.replies.connectionEnded)
 		defer unhook()
 		defer s.replies.close()
 	}
 	s.conn.addStream(s)
 	cause := s.authenticateAndServe()
+	if s.ledger == nil {
+		s.leaveTurn()
+	}
 	s.end(cause)
+	if s.ledger != nil { // only now does it have all outcomes
+		s.ledger.wait(s.conn.quic)
+		s.leaveTurn()
+	}
 	// QUIC keeps a stream until its last reply has arrived, which the client can put off for ever.
 	// So the unread bytes of a stream that ended with a reply stay charged to the connection.
 	if s.send == nil || s.wasReset {
@@ -137,19 +150,32 @@ func (s *clientStream) authenticateAndServe() error {
 // serveInTurn is serveRequests for a stream that must not overtake those that it replaces.
 func (s *clientStream) serveInTurn() error {
 	key := seriesKey{Tenant: s.grant.Tenant(), Name: s.series.Name}
-	turn := s.conn.broker.turns.Join(key, s.series.Generation, func() {
+	s.turn = s.conn.broker.turns.Join(key, s.series.Generation, nil, func() {
 		waitingStream{recv: s.recv, send: s.send}.cancel(transport.CodeDone)
 	})
-	defer turn.Leave()
+	if s.resumes != nil && s.refusalsRead == nil {
+		s.resumes.ledgers.begin(s.series, s.conn.quic)
+	}
 	err := s.replies.flush() // the answer to auth does not wait
 	s.replies.takeOver()
 	if err != nil {
 		return err
 	}
-	if !turn.Await(s.conn.gone) {
+	if !s.turn.Await(s.conn.gone) {
 		return errGone
 	}
+	if s.resumes != nil {
+		if err := s.openLedger(); err != nil {
+			return err
+		}
+	}
 	return s.serveRequests()
+}
+
+func (s *clientStream) leaveTurn() {
+	if s.turn != nil {
+		s.turn.Leave()
+	}
 }
 
 // serveRequests executes frames until the stream ends. It always returns an error.
@@ -159,7 +185,11 @@ func (s *clientStream) serveRequests() error {
 		if err != nil {
 			return headerError(err)
 		}
-		if err := s.execute(h); err != nil {
+		err = s.execute(h)
+		if s.ledger != nil {
+			s.noteExecuted(h, err)
+		}
+		if err != nil {
 			return err
 		}
 		// Replies normally accumulate until s.in flushes them before its next Read. Flush early if
@@ -192,6 +222,9 @@ const jsonFrameFlags = 0
 
 // execute reads the body of a frame and executes the request in it.
 func (s *clientStream) execute(h wire.Header) error {
+	if s.late && h.Flags != jsonFrameFlags {
+		return errTooLate
+	}
 	if h.Length > s.conn.broker.cfg.MaxFrameBytes {
 		return s.refuseLarge(h)
 	}
@@ -218,6 +251,9 @@ func (s *clientStream) executeMessage(h wire.Header) error {
 	if err != nil && !errors.Is(err, wire.ErrUnknownType) { // unknown types are refused below
 		return err
 	}
+	if s.late && !goesOn(m) {
+		return errTooLate
+	}
 	switch m := m.(type) {
 	case wire.Publish:
 		return s.publishJSON(m.Scope, [][]byte{m.Payload}, m.RequestID, m.Ack)
@@ -226,6 +262,11 @@ func (s *clientStream) executeMessage(h wire.Header) error {
 	case wire.PublishJoined:
 		s.joined = m.On
 		return nil
+	case wire.RefusalReceipt:
+		if s.ledger != nil {
+			s.ledger.refusalsRead(m.Refusals)
+			return nil
+		}
 	}
 	if s.send != nil { // all other requests need a reply
 		switch m := m.(type) {
@@ -233,6 +274,12 @@ func (s *clientStream) executeMessage(h wire.Header) error {
 			return s.subscribe(m)
 		case wire.ReplayProgress:
 			s.conn.replayProgress(m)
+			return nil
+		case wire.EventReceipt:
+			s.conn.eventReceipt(m)
+			return nil
+		case wire.Unsubscribe:
+			s.unsubscribe(m)
 			return nil
 		case wire.CachePut:
 			return s.cachePut(m)
@@ -243,6 +290,17 @@ func (s *clientStream) executeMessage(h wire.Header) error {
 		}
 	}
 	return &refusal{code: transport.CodeProtocol, message: "unexpected message type"}
+}
+
+// goesOn reports whether a request only serves a subscription that exists.
+func goesOn(m wire.Message) bool {
+	switch m := m.(type) {
+	case wire.Subscribe:
+		return m.Handover != nil
+	case wire.EventReceipt, wire.ReplayProgress, wire.Unsubscribe:
+		return true
+	}
+	return false
 }
 
 // readMessage reads and parses a JSON body. It returns wire.ErrUnknownType unchanged, and a
@@ -314,6 +372,9 @@ func (s *clientStream) authenticate() error {
 	if err != nil {
 		return err
 	}
+	if beginsSeries := auth.Series.Name != "" && auth.Refusals == nil; s.late && (!auth.Resumes || beginsSeries) {
+		return errTooLate
+	}
 	grant, err := s.conn.verifyToken(auth)
 	if err != nil {
 		s.handleAuthFailure(auth.TenantID, err)
@@ -329,17 +390,37 @@ func (s *clientStream) authenticate() error {
 	s.grant = grant
 	s.series = auth.Series
 	s.notices, s.owesReceipt = auth.Notices, auth.Notices
+	if s.resumes = s.conn.broker.keeperOf(auth, grant.Tenant()); s.send == nil {
+		s.resumes = nil
+	}
+	if s.late && s.resumes == nil {
+		return errTooLate
+	}
 	if auth.ClientFlags == nil {
 		s.replies.add(wire.OK{})
 		return nil
 	}
-	accepted := wire.AuthOK{ServerFlags: wire.KnownFlags, ChecksStreams: auth.Notices}
+	accepted := wire.AuthOK{ServerFlags: wire.KnownFlags, ChecksStreams: auth.Notices, Stopping: s.late}
+	if s.resumes != nil {
+		accepted.Life, s.refusalsRead = s.conn.broker.life, auth.Refusals
+	}
+	if accepted.Heartbeats = auth.Heartbeats && s.send != nil && s.conn.quic.CanHeartbeat(); accepted.Heartbeats {
+		s.conn.quic.StartHeartbeat(0)
+	}
 	if auth.Joins {
 		accepted.Join = s.conn.broker.joinLimits
 	}
 	s.replies.add(accepted)
 	s.offsets = auth.ClientFlags.Has(wire.FlagEventOffsets)
 	return nil
+}
+
+// keeperOf returns the tenant that keeps the state of a client which asks for that, or nil if there is none.
+func (b *Broker) keeperOf(auth wire.Auth, tenant string) *tenantUse {
+	if !auth.Resumes || !auth.Notices || auth.ClientFlags == nil {
+		return nil
+	}
+	return b.tenantsByName[tenant]
 }
 
 // readAuth reads the auth message. Any other frame, or a timeout, counts as a failed authentication.
@@ -402,6 +483,8 @@ var (
 	errFinished = errors.New("finished")
 	// errGone means that the connection has ended or is being closed.
 	errGone = errors.New("connection ended")
+	// errTooLate ends a stream that a stopping broker does not serve.
+	errTooLate = &violation{code: transport.CodeShutdown, err: errShuttingDown}
 	// errLongSeries refuses a name beyond wire.MaxSeriesName.
 	errLongSeries = &refusal{code: transport.CodeLimit, message: "series name too long"}
 	// errReply means that a reply could not be written.
@@ -415,7 +498,9 @@ func protocolError(err error) error { return &violation{transport.CodeProtocol, 
 func (s *clientStream) end(cause error) {
 	if slow := s.tooSlow.Load(); slow != nil && errors.Is(cause, os.ErrDeadlineExceeded) {
 		s.conn.broker.warn("stream ended", "remote", s.conn.remote, "tenant", s.conn.tenantName(), "cause", slow.message)
-		cause = slow
+		if cause = slow; s.stallsAnew() {
+			cause = &violation{code: transport.CodeSilent, err: slow}
+		}
 	}
 	var refused *refusal
 	var invalid *violation
@@ -443,6 +528,12 @@ func (s *clientStream) end(cause error) {
 		}
 		_, _ = s.replies.drain() // there is nobody to report an error to
 		s.recv.CancelRead(quic.StreamErrorCode(transport.CodeShutdown))
+		// A client that may come back must not wait for the answer to a request that was not read.
+		if s.send != nil && s.grant == nil {
+			s.send.CancelWrite(quic.StreamErrorCode(transport.CodeShutdown))
+		} else if s.resumes != nil && s.series.Name == "" {
+			s.send.Close()
+		}
 	default: // the client stopped reading replies, or the connection has ended
 		s.reset(transport.CodeDone)
 	}
@@ -466,6 +557,7 @@ func (s *clientStream) finish() {
 
 // refuse tells the client why the stream ends, and ends both directions.
 func (s *clientStream) refuse(r *refusal) {
+	s.confirmReads()
 	if r.request != nil {
 		s.replies.add(wire.PublishError{RequestID: *r.request, Message: r.message})
 	} else {
@@ -489,6 +581,7 @@ func (s *clientStream) reset(code transport.ApplicationErrorCode) {
 		// the invalid one were good, so give the client time to read their replies.
 		select {
 		case <-time.After(resetLinger):
+		case <-s.replaced():
 		case <-s.conn.gone:
 		}
 	}

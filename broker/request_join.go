@@ -91,6 +91,9 @@ func (s *clientStream) joinBuffered(b *batch) *batch {
 		binary.BigEndian.PutUint32(b.tail, uint32(b.count))
 		s.countRead(ackRequest{}, publishes, count)
 		s.in.SkipPeeked(h)
+		if s.ledger != nil {
+			s.receipt.Bytes += uint64(wire.HeaderLen + h.Length)
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -182,8 +183,11 @@ func (s *clientStream) refuseLarge(h wire.Header) error {
 	if err := s.in.Body(id[:]); err != nil {
 		return err
 	}
+	if err := s.in.Discard(h.Length - len(id)); err != nil { // first, because a frame that is cut off is sent again
+		return err
+	}
 	s.replies.answerPublish(ackRequest{form: binaryAck, id: binary.BigEndian.Uint64(id[:])}, why)
-	return s.in.Discard(h.Length - len(id))
+	return nil
 }
 
 // publish submits a batch to the ingress, which queues it and then offers it to all subscriptions.
@@ -212,6 +216,9 @@ func (s *clientStream) publish(st *stream, b *batch, ack ackRequest) error {
 	fullLimit, err := s.admit(st, b, wantsAck)
 	if err != nil {
 		b.release()
+		if ackIsDeferred {
+			s.replies.withdrawNewest()
+		}
 		return err
 	}
 	if fullLimit != reasonNone {
@@ -241,6 +248,7 @@ func (s *clientStream) flushBeforeRead() error {
 		runtime.Gosched()
 	}
 	s.lonePublish = false
+	s.confirmReads()
 	return s.replies.flush()
 }
 
@@ -267,8 +275,10 @@ func (s *clientStream) admit(st *stream, b *batch, wantsAck bool) (fullLimit rea
 }
 
 // awaitAdmission waits until the submitted publish is admitted, the wait times out or the
-// connection ends. Its results are those of admit.
+// connection ends. A publish that its client will send again does not wait in a stream that is replaced. The results are
+// those of admit.
 func (s *clientStream) awaitAdmission(policy enqueuePolicy) (fullLimit reason, err error) {
+	s.confirmReads()
 	s.replies.handOver() // do not hold back earlier replies during the wait
 	defer s.replies.takeOver()
 	s.conn.waitingPublishes.Add(1)
@@ -281,23 +291,23 @@ func (s *clientStream) awaitAdmission(policy enqueuePolicy) (fullLimit reason, e
 		defer timer.Stop()
 		expired = timer.C
 	}
-	connEnded := false
+	count := in.countRejected
 	select {
 	case <-s.admission.admitted:
 		return reasonNone, nil
+	case <-s.replaced():
+		count, err = nil, errGone
 	case <-s.conn.gone:
-		connEnded = true
+		if count, err = in.countGone, errGone; s.ledger != nil && transport.MayResume(context.Cause(s.conn.quic.Context())) {
+			count = nil
+		}
 	case <-expired:
 	}
 
-	fullLimit = in.giveUp(&s.admission, connEnded)
-	if fullLimit == reasonNone {
+	if fullLimit = in.giveUp(&s.admission, count); fullLimit == reasonNone {
 		return reasonNone, nil // admitted just in time
 	}
-	if connEnded {
-		return fullLimit, errGone
-	}
-	return fullLimit, nil
+	return fullLimit, err
 }
 
 const (

@@ -24,6 +24,7 @@ import (
 // see deferredAck.
 type replies struct {
 	send        replyWriter // nil on a publish-only stream
+	ledger      *ledger     // takes the refusals; may be nil
 	out         []byte      // encoded replies that can be written now
 	ackOnCommit bool        // if false, the fields below are not used
 
@@ -76,6 +77,22 @@ func (r *replies) add(m wire.Message) {
 	r.out = wire.AppendMessage(r.out, m)
 }
 
+// addAhead adds a message that need not wait for the replies that are pending.
+func (r *replies) addAhead(m wire.Message) {
+	if r.ackOnCommit {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+	}
+	r.out = wire.AppendMessage(r.out, m)
+}
+
+// useLedger lets the outcomes of all publishes be completed, even if the client can no longer read them on this stream.
+func (r *replies) useLedger(l *ledger) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.ledger, r.closed = l, false
+}
+
 // answerPublish adds the reply to a publish whose outcome is known, if the client wants one. failure
 // is "" if the publish succeeded.
 func (r *replies) answerPublish(ack ackRequest, failure string) {
@@ -87,6 +104,7 @@ func (r *replies) answerPublish(ack ackRequest, failure string) {
 		r.complete(seq, failure)
 		return
 	}
+	r.ledger.noteRefusal(ack, failure)
 	r.out = ack.append(r.out, failure)
 }
 
@@ -186,6 +204,15 @@ func (r *replies) drained() bool {
 	return r.pending.Len() == 0 && len(r.out) == 0
 }
 
+// connectionEnded is close, unless a ledger waits for the outcomes.
+func (r *replies) connectionEnded() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.ledger == nil {
+		r.closeLocked()
+	}
+}
+
 // close stops all writing: further replies are discarded. It does not block.
 func (r *replies) close() {
 	if !r.ackOnCommit {
@@ -193,6 +220,10 @@ func (r *replies) close() {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.closeLocked()
+}
+
+func (r *replies) closeLocked() {
 	r.closed = true
 	if r.timer != nil {
 		r.timer.Stop()
@@ -243,7 +274,7 @@ func (r *replies) writeLocked() {
 		_, err := r.send.Write(buf)
 		r.mu.Lock()
 
-		if err != nil {
+		if err != nil && r.ledger == nil {
 			r.closed = true // flush and drain report this as errReply
 		}
 		r.spare = reusable(buf)
@@ -304,6 +335,13 @@ func (r *replies) reserve(ack ackRequest) (seq uint64) {
 	return r.firstSeq + uint64(r.pending.Len()-1)
 }
 
+// withdrawNewest takes back the latest call of reserve, whose publish was not admitted.
+func (r *replies) withdrawNewest() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.pending.PopBack()
+}
+
 // addBehindPending adds a message that is written after all replies that are pending now.
 func (r *replies) addBehindPending(m wire.Message) {
 	r.mu.Lock()
@@ -357,6 +395,7 @@ func (r *replies) sendComplete() {
 		p := r.pending.Pop()
 		r.firstSeq++
 		r.completeBytes -= p.size
+		r.ledger.noteRefusal(p.ack, p.failure)
 		r.out = append(r.out, p.message...)
 		r.out = p.ack.append(r.out, p.failure)
 	}

@@ -22,57 +22,79 @@ var (
 
 // subscribe creates a subscription to st, with a QUIC stream of its own. It does not block, and
 // leaves nothing open if it fails.
-func (c *conn) subscribe(st *stream, m wire.Subscribe, offsets bool) (*subscription, error) {
+func (c *conn) subscribe(st *stream, m wire.Subscribe, offsets, resumes bool) (*subscription, error) {
 	if err := st.checkStart(m.Start, m.Life); err != nil {
 		return nil, err // st.subscribe checks again; failing early avoids opening a QUIC stream
 	}
-	id, err := c.reserveID(m.SubscriptionID)
+	id, send, err := c.openEventStream(m.SubscriptionID)
 	if err != nil {
 		return nil, err
 	}
-	transport.SendsMessages(c.quic)
-	send, err := c.quic.OpenUniStream()
-	if err != nil {
-		c.releaseID(id)
-		return nil, explainOpenError(err)
-	}
-	// The Write does not block: a new stream has enough flow-control credit for the hello.
-	hello := wire.AppendMessage(nil, wire.EventStreamHello{SubscriptionID: id})
-	if _, err := send.Write(hello); err != nil {
-		c.abortSubscribe(id, send)
-		return nil, fmt.Errorf("write hello: %w", err)
-	}
-	sub := newSubscription(c, st, id, transport.NewSendStream(send), offsets)
+	sub := newSubscription(c, st, id, send, offsets)
 	sub.notices.wanted = m.Notices && offsets
 	if sub.notices.wanted && m.ReplayWindow > 0 {
 		sub.replayWindow, sub.sheds = m.ReplayWindow, m.Sheds
+	}
+	if resumes && sub.notices.wanted && m.Series.Name != "" {
+		sub.handover = newHandover(c, st, send)
+		sub.send = sub.handover
 	}
 	if err := st.subscribe(sub, m.Start); err != nil {
 		sub.close()
 		c.abortSubscribe(id, send)
 		return nil, err
 	}
-	c.mu.Lock()
-	c.subs[id] = sub
-	c.egress.add(1) // each subscription has an equal share, so the others' shares shrink
-	c.mu.Unlock()
+	c.enrol(sub)
 	c.broker.addSubscription(sub)
 	sub.watch() // closes the subscription when the client stops its QUIC stream
 	if m.Series.Name != "" {
 		// This comes last, because the old subscription may be holding up messages that the new one must not miss.
 		key := seriesKey{Tenant: m.Scope.Tenant, Name: m.Series.Name}
-		turn := c.broker.turns.Join(key, m.Series.Generation, func() { send.CancelWrite(quic.StreamErrorCode(transport.CodeDone)) })
-		context.AfterFunc(send.Context(), turn.Leave)
+		turn := c.broker.turns.Join(key, m.Series.Generation, sub, func() { sub.send.CancelWrite(quic.StreamErrorCode(transport.CodeDone)) })
+		context.AfterFunc(sub.send.Context(), turn.Leave)
 	}
 	return sub, nil
 }
 
+// openEventStream reserves an id like reserveID, and opens a QUIC stream that begins with it.
+func (c *conn) openEventStream(chosen *uint64) (id uint64, _ *transport.SendStream, err error) {
+	if id, err = c.reserveID(chosen); err != nil {
+		return 0, nil, err
+	}
+	transport.SendsMessages(c.quic)
+	opened, err := c.quic.OpenUniStream()
+	if err != nil {
+		c.releaseID(id)
+		return 0, nil, explainOpenError(err)
+	}
+	send := transport.NewSendStream(opened)
+	// The Write does not block: a new stream has enough flow-control credit for the hello.
+	if _, err := send.Write(wire.AppendMessage(nil, wire.EventStreamHello{SubscriptionID: id})); err != nil {
+		c.abortSubscribe(id, send)
+		return 0, nil, fmt.Errorf("write hello: %w", err)
+	}
+	return id, send, nil
+}
+
+// enrol gives a reserved id to its subscription. Only a reader may call it, so that serve is not yet waiting for the writers.
+func (c *conn) enrol(sub *subscription) {
+	c.writers.add()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.subs[sub.id] = sub
+	c.egress.add(1) // each subscription has an equal share, so the others' shares shrink
+}
+
+// subscription returns the one with this id, or nil.
+func (c *conn) subscription(id uint64) *subscription {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.subs[id]
+}
+
 // replayProgress passes a client's report to its subscription, which may have ended meanwhile.
 func (c *conn) replayProgress(m wire.ReplayProgress) {
-	c.mu.Lock()
-	sub := c.subs[m.SubscriptionID]
-	c.mu.Unlock()
-	if sub != nil {
+	if sub := c.subscription(m.SubscriptionID); sub != nil {
 		sub.noteProgress(m)
 	}
 }
@@ -87,7 +109,7 @@ func explainOpenError(err error) error {
 }
 
 // abortSubscribe frees the id and resets the QUIC stream of a subscription that could not be set up.
-func (c *conn) abortSubscribe(id uint64, send *quic.SendStream) {
+func (c *conn) abortSubscribe(id uint64, send *transport.SendStream) {
 	c.releaseID(id)
 	send.CancelWrite(quic.StreamErrorCode(transport.CodeProtocol))
 }
@@ -95,17 +117,14 @@ func (c *conn) abortSubscribe(id uint64, send *quic.SendStream) {
 // startSubscription lets a subscription send messages. The caller has written the `subscribed`
 // reply.
 func (c *conn) startSubscription(sub *subscription) {
-	if !c.writers.add() {
+	if !c.broker.writers.add() {
 		// The broker is shutting down and has already ended the subscriptions.
 		sub.close()
 		sub.finish()
 		return
 	}
 	sub.startFeeding()
-	go func() {
-		defer c.writers.done()
-		sub.writeLoop()
-	}()
+	go sub.run()
 }
 
 // reserveID reserves an id for a new subscription. If chosen is nil, it picks an id that no live
@@ -208,7 +227,17 @@ func (s *clientStream) subscribe(m wire.Subscribe) error {
 		s.replies.add(wire.Error{Message: streamNotFound(m.Scope)})
 		return nil
 	}
-	sub, err := s.conn.subscribe(st, m, s.offsets)
+	handedOver, err := s.handOver(m)
+	var sub *subscription
+	switch {
+	case handedOver != nil:
+		s.replies.add(*handedOver)
+		return nil
+	case s.late:
+		return errTooLate
+	case err == nil:
+		sub, err = s.conn.subscribe(st, m, s.offsets, s.resumes != nil)
+	}
 	if err != nil {
 		b.subscribesRefused.Add(1)
 		if cursor, ok := errors.AsType[*cursorError](err); ok {
@@ -222,13 +251,15 @@ func (s *clientStream) subscribe(m wire.Subscribe) error {
 	reply := wire.Subscribed{SubscriptionID: sub.id}
 	if sub.notices.wanted {
 		reply.Life, reply.Offset = b.life, sub.firstOffset
-		reply.Replayed = sub.queue.replayed // which only subscribe writes
+		reply.Replayed = sub.queue.replayed // which nothing changes before the client has this reply
 		reply.Paced = reply.Replayed > 0 && sub.replayWindow > 0 && !sub.replaysWithoutLoss()
 		reply.DroppedIngress = sub.notices.ingressBefore
+		reply.Resumes = sub.handover != nil
 	}
 	s.replies.add(reply)
 	_, err = s.replies.drain()
 	if err != nil {
+		sub.send.CancelWrite(quic.StreamErrorCode(transport.CodeDone))
 		sub.close()
 	}
 	s.conn.startSubscription(sub) // even after close, because this is what removes the subscription

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -19,16 +21,18 @@ import (
 // its error matches the context's. If written messages may not have arrived, it matches ErrUnconfirmed.
 // A client that has all its messages and answers no packet for 3 s has left, as if it had closed its connection. If
 // messages wait for a silent client, Shutdown gives them up after endpoint.Config.ProgressTimeout, or half of its time.
+// Meanwhile a client that reconnects can still connect, to go on with its subscriptions and to learn the fate of its publishes.
 //
 // discarded counts the lost deliveries: messages in a subscription's queues or in an unfinished
 // write, and messages of accepted publishes that were not fanned out. What was left for a subscriber
 // that has closed its subscription or connection without an error is not lost.
 func (b *Broker) Shutdown(ctx context.Context) (discarded uint64, err error) {
-	b.beginStop()
+	b.expectLateClients(ctx)
 	b.mu.Lock()
 	b.closed = true
 	before := b.discarded
 	b.mu.Unlock()
+	b.beginStop()
 	open := b.openConns()
 
 	err = b.drain(ctx, open)
@@ -49,13 +53,28 @@ func (b *Broker) Shutdown(ctx context.Context) (discarded uint64, err error) {
 	return discarded - min(discarded, unwanted), err // some may have left before this call, during an earlier one
 }
 
+// expectLateClients lets clients connect during the drain, if the broker keeps something for them.
+func (b *Broker) expectLateClients(ctx context.Context) {
+	keeps := slices.ContainsFunc(b.tenants, func(t *tenantUse) bool {
+		ledgers, _ := t.ledgers.usage()
+		return ledgers > 0
+	})
+	var silence time.Duration
+	for _, c := range b.openConns() {
+		keeps, silence = keeps || len(c.handovers()) > 0, max(silence, c.patience(ctx))
+	}
+	if keeps {
+		b.lateSilence.Store(new(max(silence, maxSilence)))
+	}
+}
+
 // Close closes all connections immediately, with endpoint.CodeShutdown, and waits until all their
 // goroutines have ended. It discards queued messages and counts them.
 func (b *Broker) Close() error {
-	b.beginStop()
 	b.mu.Lock()
 	b.closed = true
 	b.mu.Unlock()
+	b.beginStop()
 	b.closeConns()
 	<-b.ingress.whenEmpty() // no publish can be blocked now, because all subscriptions have ended
 	b.stopShards()
@@ -63,6 +82,9 @@ func (b *Broker) Close() error {
 	b.flushDropLogs()
 	b.warnings.close()
 	b.clearRings()
+	for _, t := range b.tenants {
+		t.ledgers.clear()
+	}
 	b.mu.Lock()
 	b.drained = nil
 	b.mu.Unlock()
@@ -78,6 +100,7 @@ func (b *Broker) closeConns() {
 		closing.Go(func() { c.quic.Close(transport.CodeShutdown, errShuttingDown.Error()) })
 	}
 	closing.Wait()
+	b.endKeeping()
 	<-allServed
 }
 
@@ -106,20 +129,28 @@ func (b *Broker) drain(ctx context.Context, open []*conn) error {
 		b.abandonPublishes()
 		<-b.ingress.whenEmpty() // so that the last notices count all that is abandoned
 	}
-	for _, c := range open {
-		c.drainSubscriptions() // start all before the next loop waits for any
+	if err := await(ctx, b.drainSubscriptions()); err != nil {
+		return err
 	}
-	for _, c := range open {
-		if err := await(ctx, c.drainSubscriptions()); err != nil {
-			return err
-		}
-	}
-	flushed := time.Now()
+	flushed, resumed := time.Now(), b.resumedLedgers.Load()
 	if err := awaitConfirmations(ctx, b.drainedSubscriptions()); err != nil {
 		return err
 	}
-	lingerForReplies(ctx, open, flushed)
+	b.lingerForReplies(ctx, flushed, resumed)
 	return publishErr
+}
+
+// drainSubscriptions makes every subscription flush its queues and write its end. The
+// returned channel is closed when all have done so.
+func (b *Broker) drainSubscriptions() <-chan struct{} {
+	written := b.writers.close()
+	b.mu.Lock()
+	subs := slices.Collect(maps.Keys(b.liveSubs))
+	b.mu.Unlock()
+	for _, sub := range subs {
+		sub.drain()
+	}
+	return written
 }
 
 const (
@@ -143,17 +174,20 @@ func (c *conn) patience(ctx context.Context) time.Duration {
 
 // closeIfVanished pings the client until done is closed, and closes the connection if the answers stop. Without
 // pings, a subscriber that is slow to read would be as silent as one whose process has exited.
+// Subscriptions that wait for another connection get as long as those of a silent one.
 func (c *conn) closeIfVanished(subs []*subscription, patience time.Duration, done <-chan struct{}) {
-	pulse := c.quic.Pulse()
+	subs = slices.DeleteFunc(subs, func(s *subscription) bool { return s.handover != nil }) // these come and go
+	pulse, gone := c.quic.Pulse(), c.gone
 	// The silence is counted in pings and not by the clock, so that a pause of the broker is not held against the client.
 	for silence, limit := time.Duration(0), patience; silence < limit+c.rtt(); {
-		if !c.quic.Ping() {
+		if !c.quic.Ping() && len(c.handovers()) == 0 {
 			return
 		}
 		select {
 		case <-time.After(pingInterval):
-		case <-c.gone:
-			return
+		case <-gone:
+			gone = nil
+			continue
 		case <-done:
 			return
 		}
@@ -161,13 +195,14 @@ func (c *conn) closeIfVanished(subs []*subscription, patience time.Duration, don
 		if now := c.quic.Pulse(); now != pulse {
 			pulse, silence = now, 0
 		}
-		if limit = patience; noteArrivals(subs) {
+		if limit = patience; noteArrivals(append(c.handovers(), subs...)) {
 			limit = maxSilence
 		}
 	}
 	c.vanished.Store(true)
 	c.broker.warn("client does not answer, and counts as gone", "remote", c.remote, "tenant", c.tenantName())
 	c.quic.CloseWithError(transport.CodeShutdown, errShuttingDown.Error())
+	c.abandonHandovers()
 }
 
 // subscriptions returns those that are live.
@@ -295,7 +330,7 @@ const (
 	confirmPollInterval   = 10 * time.Millisecond
 )
 
-// awaitConfirmations waits until no subscription is in doubt whose connection lives.
+// awaitConfirmations waits until no subscription is in doubt whose client can still confirm it.
 func awaitConfirmations(ctx context.Context, subs []*subscription) error {
 	if _, hasDeadline := ctx.Deadline(); !hasDeadline {
 		var cancel context.CancelFunc
@@ -303,7 +338,7 @@ func awaitConfirmations(ctx context.Context, subs []*subscription) error {
 		defer cancel()
 	}
 	for _, s := range subs {
-		for s.writtenInDoubt() > 0 && s.conn.quic.Context().Err() == nil {
+		for s.writtenInDoubt() > 0 && s.canConfirm() {
 			select {
 			case <-time.After(confirmPollInterval):
 			case <-ctx.Done():
@@ -314,11 +349,18 @@ func awaitConfirmations(ctx context.Context, subs []*subscription) error {
 	return nil
 }
 
+func (s *subscription) canConfirm() bool {
+	if s.handover != nil {
+		return s.send.Context().Err() == nil
+	}
+	return s.connection().quic.Context().Err() == nil
+}
+
 // writtenInDoubt returns the number of written messages, or 0 if the client has read them, has left with them or wants no more.
 // A client with notices stops the stream after the last one. Any other gets a FIN, and returns the
 // stream's credit when it has read that far. Credit does not name its stream, so all must be back.
 func (s *subscription) writtenInDoubt() uint64 {
-	c := s.conn
+	c := s.connection()
 	if clientIsDone(s.send.Context()) || clientIsDone(c.quic.Context()) {
 		return 0
 	}
@@ -344,11 +386,11 @@ func clientIsDone(ctx context.Context) bool {
 	return ok && closed.Remote && closed.ErrorCode == transport.CodeDone
 }
 
-// drainedSubscriptions returns the subscriptions that have ended since the broker began to stop.
+// drainedSubscriptions returns the subscriptions that have ended since the broker began to stop, or only wait to hear of their end.
 func (b *Broker) drainedSubscriptions() []*subscription {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.drained
+	return slices.AppendSeq(slices.Clone(b.drained), maps.Keys(b.liveSubs))
 }
 
 // countUnconfirmed counts and logs the subscriptions that are in doubt after their connections have closed.
@@ -358,7 +400,7 @@ func (b *Broker) countUnconfirmed() Unconfirmed {
 		if written := s.writtenInDoubt(); written > 0 {
 			u.Subscriptions++
 			u.Written += written
-			b.warn("end not confirmed", "remote", s.conn.remote, "stream", s.stream.scope.String())
+			b.warn("end not confirmed", "remote", s.connection().remote, "stream", s.stream.scope.String())
 		}
 	}
 	return u
@@ -368,7 +410,7 @@ func (b *Broker) countUnconfirmed() Unconfirmed {
 // then, a write can fail before its cause is known.
 func (b *Broker) countUnwanted() (deliveries uint64) {
 	for _, s := range b.drainedSubscriptions() {
-		if clientIsDone(s.send.Context()) || clientIsDone(s.conn.quic.Context()) {
+		if clientIsDone(s.send.Context()) || clientIsDone(s.connection().quic.Context()) {
 			s.mu.Lock()
 			deliveries += s.discarded
 			s.mu.Unlock()
@@ -378,14 +420,23 @@ func (b *Broker) countUnwanted() (deliveries uint64) {
 }
 
 // lingerForReplies gives the clients time to read their last replies, which nothing confirms. These
-// were written before the given time.
-func lingerForReplies(ctx context.Context, open []*conn, written time.Time) {
+// were written before the given time, when so many ledgers had been resumed. A publisher that is changing its connection gets
+// up to maxSilence to ask for its replies again.
+func (b *Broker) lingerForReplies(ctx context.Context, written time.Time, resumed uint64) {
 	const roundTrips = 3 // enough to repeat a lost packet
-	for _, c := range open {
-		select {
-		case <-time.After(resetLinger + roundTrips*c.rtt() - time.Since(written)):
-		case <-c.gone:
-		case <-ctx.Done():
+	for end := time.Now().Add(maxSilence); ; written = time.Now() {
+		for _, c := range b.openConns() {
+			select {
+			case <-time.After(resetLinger + roundTrips*c.rtt() - time.Since(written)):
+			case <-c.gone:
+			case <-ctx.Done():
+			}
 		}
+		expected := slices.ContainsFunc(b.tenants, func(t *tenantUse) bool { return t.ledgers.expectReturn() })
+		before := resumed
+		if resumed = b.resumedLedgers.Load(); !expected && resumed == before || ctx.Err() != nil || time.Now().After(end) {
+			return
+		}
+		time.Sleep(confirmPollInterval)
 	}
 }

@@ -234,6 +234,9 @@ type Clients struct {
 	Connections, Subscribers, ClientStreams, Subscriptions int
 
 	EndedSubscriptions int // those that Stats still lists
+
+	// ResumeBytes is the memory for what clients need to go on with another connection.
+	ResumeBytes int64
 }
 
 // Clients returns the present counts. Unlike Stats, it allocates nothing and locks no subscription, so that polling it does
@@ -243,6 +246,10 @@ func (b *Broker) Clients() Clients {
 	defer b.mu.Unlock()
 	n := Clients{Connections: len(b.open), ClientStreams: int(b.clientStreams.Load()), Subscriptions: len(b.liveSubs)}
 	n.EndedSubscriptions = b.endedSubs.Len()
+	for _, t := range b.tenants {
+		_, ledgerBytes := t.ledgers.usage()
+		n.ResumeBytes += ledgerBytes + t.unconfirmed.Held()
+	}
 	for c := range b.open {
 		if c.egress.live.Load() > 0 {
 			n.Subscribers++
@@ -438,7 +445,7 @@ func (b *Broker) traceFanout(published *batch) {
 // groupTraced reports whether the current QUIC write, s.group, contains a traced batch. Only the
 // goroutine that performs the write may call groupTraced and traceWrite.
 func (s *subscription) groupTraced() bool {
-	if s.conn.broker.cfg.Trace == nil {
+	if s.stream.broker.cfg.Trace == nil {
 		return false
 	}
 	for _, e := range s.group.entries {
@@ -452,7 +459,7 @@ func (s *subscription) groupTraced() bool {
 // traceWrite reports when the write of the group began and when it returned. A replay that begins
 // inside a batch is not traced, because the payload that Sample saw is not written.
 func (s *subscription) traceWrite(began, returned time.Time) {
-	t := s.conn.broker.cfg.Trace
+	t := s.stream.broker.cfg.Trace
 	for _, e := range s.group.entries {
 		if e.skip > 0 {
 			continue

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"felix/broker/internal/chain"
+	"felix/internal/felix/resend"
 	"felix/internal/felix/wire"
 )
 
@@ -262,6 +263,11 @@ type tenantUse struct {
 
 	subscribers *totalShare   // the tenant's share of Config.SubscriberQueueMaxBytesTotal
 	budgetDrops atomic.Uint64 // messages that were dropped because that total was reached
+
+	// For clients that can go on with another connection. Each may take as much again as the tenant's share of
+	// Config.PubInflightBytes, and of Config.SubscriberQueueMaxBytesTotal.
+	ledgers     ledgers
+	unconfirmed resend.Budget // what was written to its subscribers
 
 	replaysHold atomic.Bool // under PolicyBlock, batches may be held for a cursor; see releaseReplayHolds
 

@@ -27,12 +27,12 @@ import (
 // close then makes the writer goroutine end, and its last act is to call finish.
 type subscription struct {
 	// Immutable.
-	id      uint64
-	conn    *conn
-	stream  *stream
-	send    sink        // the QUIC stream
-	memory  *totalShare // memory budget shared by the tenant's subscriptions
-	offsets bool        // the client wants event frames with the offset of their first message
+	id       uint64
+	stream   *stream
+	send     sink        // the QUIC stream, or the handover
+	handover *handover   // nil unless the subscription can outlast its connection
+	memory   *totalShare // memory budget shared by the tenant's subscriptions
+	offsets  bool        // the client wants event frames with the offset of their first message
 
 	// Immutable after stream.subscribe.
 	firstOffset  uint64 // where the subscription begins
@@ -48,9 +48,12 @@ type subscription struct {
 	mu   sync.Mutex // release it with unlock after anything that may set wakeOthers
 	work sync.Cond  // L is mu; the writer goroutine waits here
 
+	conn *conn // changes only by a handover
+
 	// The life cycle.
 	feeding    bool // the feeder may run: set after the `subscribed` reply
 	catchingUp bool // the feeder has not yet emptied the queue, so the outbox drops nothing
+	offering   bool // offer is making room for a batch, and may have released mu
 	draining   bool // no new messages are accepted; the writer ends when all are written
 	ended      bool // nothing more is written
 
@@ -99,7 +102,7 @@ type subscription struct {
 	watchDone chan struct{} // closed when watch has closed the subscription
 }
 
-// sink is the QUIC stream that a subscription writes to: a *transport.SendStream, or a fake in tests.
+// sink is the QUIC stream that a subscription writes to: a *transport.SendStream, a *handover, or a fake in tests.
 type sink interface {
 	Write([]byte) (int, error)
 	TryWriteAll([]byte) error // writes everything at once without waiting, or nothing
@@ -240,6 +243,21 @@ func (s *subscription) discardOutbox() {
 	o.open = false
 }
 
+// run is the writer goroutine. A handover stays after a drain until the client has confirmed the end.
+func (s *subscription) run() {
+	writers := &s.stream.broker.writers
+	drained := s.writeLoop()
+	if s.handover == nil || !drained {
+		s.finish()
+		writers.done()
+		return
+	}
+	s.close()
+	writers.done()
+	<-s.send.Context().Done()
+	s.finish()
+}
+
 // finish closes the QUIC stream if everything was written, and resets it otherwise. It then
 // unregisters the subscription. The broker keeps the subscription's statistics.
 func (s *subscription) finish() {
@@ -257,9 +275,14 @@ func (s *subscription) finish() {
 	} else {
 		s.send.CancelWrite(quic.StreamErrorCode(transport.CodeDone))
 	}
+	if s.handover != nil {
+		s.handover.release()
+	}
+	c := s.connection()
 	s.stream.unsubscribe(s)
-	s.conn.unsubscribe(s)
-	s.conn.broker.removeSubscription(s)
+	c.unsubscribe(s)
+	c.broker.removeSubscription(s)
+	c.writers.done()
 }
 
 // returnMemory returns size bytes to the shared memory budget. The caller must hold s.mu and
@@ -282,7 +305,7 @@ func (s *subscription) unlock() {
 }
 
 // now returns the time since the broker started. It costs half as much as time.Now.
-func (s *subscription) now() time.Duration { return time.Since(s.conn.broker.startedAt) }
+func (s *subscription) now() time.Duration { return time.Since(s.stream.broker.startedAt) }
 
 // SubscriptionStats are the statistics of one subscription, in messages. At any time
 //
@@ -296,7 +319,8 @@ type SubscriptionStats struct {
 	Scope  string `json:"scope"`
 
 	// Published counts the messages that were published since the subscription began, plus the
-	// replayed ones. Replayed counts only the replayed ones.
+	// replayed ones. Replayed counts only the replayed ones. A handover to another connection replays what the queue has
+	// dropped if the ring still has it.
 	Published uint64 `json:"published"`
 	Replayed  uint64 `json:"replayed"`
 	Written   uint64 `json:"written"` // messages for which QUIC's Write has returned without an error

@@ -65,7 +65,7 @@ func totalBudgetRun(t *testing.T, seed uint64) {
 			}}
 			sub := addTestSubscription(b, st, sink, true)
 			subs = append(subs, sub)
-			writers.Go(sub.writeLoop)
+			writers.Go(sub.run)
 		}
 	}
 	over := make(chan struct{})

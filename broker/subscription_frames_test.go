@@ -189,7 +189,7 @@ func TestHoldBack(t *testing.T) {
 		}}
 		sub := addTestSubscription(b, b.streamList[0], sink, true)
 		done := make(chan struct{})
-		go func() { defer close(done); sub.writeLoop() }()
+		go func() { defer close(done); sub.run() }()
 		synctest.Wait()
 		offer(sub, testBatch(&b.pool, 0, 1, 20_000), nothingBlocks(t))
 		synctest.Wait()
@@ -230,7 +230,7 @@ func TestInlineWrite(t *testing.T) {
 		sub := addTestSubscription(b, b.streamList[0], sink, true)
 		sub.conn.rtt = func() time.Duration { return rtt }
 		done := make(chan struct{})
-		go func() { defer close(done); sub.writeLoop() }()
+		go func() { defer close(done); sub.run() }()
 		synctest.Wait()
 		offset := uint64(0)
 		// send offers a batch and returns how it was written.

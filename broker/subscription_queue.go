@@ -209,7 +209,9 @@ func (s *subscription) offer(b *batch, w *waiter) {
 	if s.outbox.spared {
 		s.feed() // the client's window may have filled since, and then it is the outbox that drops
 	}
+	s.offering = true
 	pushed := s.pushOrClaim(b) // first, because it may release the lock
+	s.offering = false
 	if s.ended {
 		return
 	}

@@ -593,7 +593,7 @@ func raceRun(t *testing.T, queue, lane Policy, end string, seed uint64) {
 	sub.conn.rtt = func() time.Duration { return 5 * time.Microsecond }
 	var wg sync.WaitGroup
 	published := make(chan struct{})
-	wg.Go(sub.writeLoop)
+	wg.Go(sub.run)
 	wg.Go(func() {
 		defer close(published)
 		woken := make(chan struct{}, 1)

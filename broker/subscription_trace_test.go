@@ -15,7 +15,7 @@ func TestTraceWrites(t *testing.T) {
 		b := testBroker(t, Config{EventBatchMaxDelay: -1, TraceWrites: choose}, 1)
 		sink := &testSink{keep: true, write: func(int) error { time.Sleep(took); return nil }}
 		sub := addTestSubscription(b, b.streamList[0], sink, true)
-		go sub.writeLoop()
+		go sub.run()
 		sizes := []int{100, 100, 5000, 100, 5000}
 		for i, size := range sizes {
 			time.Sleep(pause)
@@ -68,7 +68,7 @@ func TestPressureAgreesWithStats(t *testing.T) {
 		}
 		compare()
 		sub.close()
-		sub.writeLoop()
+		sub.run()
 		compare() // with the subscription in the past
 	})
 }

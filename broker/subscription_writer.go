@@ -42,8 +42,8 @@ type writeGroup struct {
 
 func (g *writeGroup) empty() bool { return len(g.frames) == 0 }
 
-// writeLoop is the writer goroutine. It writes until the subscription ends or is drained.
-func (s *subscription) writeLoop() {
+// writeLoop writes until the subscription ends or is drained.
+func (s *subscription) writeLoop() (drained bool) {
 	s.mu.Lock()
 	for s.awaitGroup() {
 		s.unlock()
@@ -57,8 +57,8 @@ func (s *subscription) writeLoop() {
 	if s.notices.wanted && !s.ended {
 		s.writeNotice(true)
 	}
-	s.unlock()
-	s.finish()
+	defer s.unlock()
+	return !s.ended
 }
 
 // timedWrite writes the group, and measures and traces the write.

@@ -21,7 +21,7 @@ func inlineWritesAreBounded(t *testing.T) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		sub.writeLoop()
+		sub.run()
 	}()
 	const messages, size = 200, 1000
 	for i := range uint64(messages) {

@@ -25,18 +25,19 @@ type streamTurn struct {
 	series     *series
 	generation uint64
 	stop       func()
+	sub        *subscription // nil for a publish stream
 	outdated   chan struct{} // closed when a stream of a higher generation is known
 	serving    bool
 }
 
 // Join adds a stream, which must call Leave. A stream of a higher generation calls stop, which must not block.
-func (t *turnTable) Join(key seriesKey, generation uint64, stop func()) *streamTurn {
+func (t *turnTable) Join(key seriesKey, generation uint64, sub *subscription, stop func()) *streamTurn {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.series == nil {
 		t.series = map[seriesKey]*series{}
 	}
-	turn := &streamTurn{table: t, key: key, series: t.series[key], generation: generation, stop: stop, outdated: make(chan struct{})}
+	turn := &streamTurn{table: t, key: key, series: t.series[key], generation: generation, stop: stop, sub: sub, outdated: make(chan struct{})}
 	switch s := turn.series; {
 	case s == nil:
 		turn.series = &series{serving: make(chan struct{}, 1), newest: turn}
@@ -47,9 +48,28 @@ func (t *turnTable) Join(key seriesKey, generation uint64, stop func()) *streamT
 		s.newest = turn
 	default: // an attempt that the client has given up has arrived late
 		close(turn.outdated)
+		if sub != nil {
+			stop()
+		}
 	}
 	turn.series.turns++
 	return turn
+}
+
+// Inherit returns the newest subscription of a series, if any, to a request of the given generation. From then on, those of
+// lower generations are outdated.
+func (t *turnTable) Inherit(key seriesKey, generation uint64) (sub *subscription, outdated bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	s := t.series[key]
+	switch {
+	case s == nil:
+		return nil, false
+	case generation <= s.newest.generation:
+		return nil, true
+	}
+	s.newest.generation = generation - 1 // so that the request can still Join with a new subscription
+	return s.newest.sub, false
 }
 
 // Await blocks until no earlier stream is served. It returns false if the stream is outdated or gone is closed.

@@ -27,7 +27,9 @@ type authStream struct {
 	flags  wire.Flags // the binary frame types that the broker supports
 	join   wire.JoinLimits
 
-	checksStreams bool // wire.AuthOK.ChecksStreams
+	// As in wire.AuthOK.
+	checksStreams, heartbeats, stopping bool
+	life                                string // "" unless the broker keeps what another connection needs to go on
 }
 
 // authTimeout is the maximum time for opening and authenticating one stream, which normally takes one
@@ -36,11 +38,11 @@ const authTimeout = 5 * time.Second
 
 // openStream opens a stream on conn and authenticates it.
 func (c *Client) openStream(ctx context.Context, conn *transport.Conn) (*authStream, error) {
-	return c.openStreamAs(ctx, conn, wire.Series{})
+	return c.openStreamAs(ctx, conn, wire.Auth{})
 }
 
-// openStreamAs is openStream for a publish worker.
-func (c *Client) openStreamAs(ctx context.Context, conn *transport.Conn, series wire.Series) (*authStream, error) {
+// openStreamAs is openStream for a publish worker, which gives the Series and the Refusals.
+func (c *Client) openStreamAs(ctx context.Context, conn *transport.Conn, as wire.Auth) (*authStream, error) {
 	token, err := c.token(ctx)
 	if err != nil {
 		return nil, err
@@ -55,10 +57,10 @@ func (c *Client) openStreamAs(ctx context.Context, conn *transport.Conn, series 
 	s := &authStream{
 		conn:   conn,
 		stream: stream,
-		series: series,
+		series: as.Series,
 		in:     newFrameReader(stream, replyBufferBytes, c.cfg.MaxFrameBytes),
 	}
-	if err := c.authenticate(ctx, s, token); err != nil {
+	if err := c.authenticate(ctx, s, token, as.Refusals); err != nil {
 		abandon(stream)
 		return nil, c.openError(ctx, token, err)
 	}
@@ -78,7 +80,7 @@ func (c *Client) token(ctx context.Context) (string, error) {
 }
 
 // authenticate sends the token on a new stream, and notes in s what the broker supports.
-func (c *Client) authenticate(ctx context.Context, s *authStream, token string) error {
+func (c *Client) authenticate(ctx context.Context, s *authStream, token string, refusals *uint64) error {
 	answer, err := s.ask(ctx, wire.Auth{
 		TenantID:    c.cfg.Tenant,
 		Token:       token,
@@ -86,6 +88,9 @@ func (c *Client) authenticate(ctx context.Context, s *authStream, token string) 
 		ClientFlags: new(wire.KnownFlags),
 		Notices:     true,
 		Joins:       true,
+		Heartbeats:  true,
+		Resumes:     c.link != nil,
+		Refusals:    refusals,
 	})
 	if err != nil {
 		return fmt.Errorf("auth: %w", err)
@@ -93,6 +98,7 @@ func (c *Client) authenticate(ctx context.Context, s *authStream, token string) 
 	switch m := answer.(type) {
 	case wire.AuthOK:
 		s.flags, s.join, s.checksStreams = m.ServerFlags, m.Join, m.ChecksStreams
+		s.heartbeats, s.life, s.stopping = m.Heartbeats, m.Life, m.Stopping
 		s.join.Bytes = min(s.join.Bytes, uint64(c.cfg.MaxFrameBytes))
 	case wire.OK: // an older broker, which ignores ClientFlags
 		s.flags = wire.OriginalV1Flags

@@ -43,9 +43,11 @@ func ceilMilliseconds(d time.Duration) uint64 {
 // CacheGet returns the value stored under key. The boolean is false if the key does not exist or has
 // expired. CacheGet blocks like CachePut.
 func (c *Client) CacheGet(ctx context.Context, scope Scope, key string) ([]byte, bool, error) {
-	answer, err := c.cacheRequest(ctx, func(id uint64) wire.Message {
-		return wire.CacheGet{Scope: scope, Key: key, RequestID: &id}
-	})
+	get := func(id uint64) wire.Message { return wire.CacheGet{Scope: scope, Key: key, RequestID: &id} }
+	answer, err := c.cacheRequest(ctx, get)
+	for isReplaced(err) { // unlike a put, it can be repeated without harm
+		answer, err = c.cacheRequest(ctx, get)
+	}
 	if err != nil {
 		return nil, false, fmt.Errorf("cache get %s: %w", scope, err)
 	}
@@ -76,7 +78,6 @@ func (c *Client) cacheRequest(
 	defer cache.mu.unlock()
 
 	if cache.stream == nil {
-		c.link.willSend(conn.quicConn)
 		cache.stream, err = c.openStream(ctx, conn.quicConn)
 		if err != nil {
 			return nil, err

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"net"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/quic-go/quic-go"
 
@@ -55,12 +57,25 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	if cfg.Reconnect != nil {
 		err = c.startLink(ctx)
 	} else {
-		c.spare, err = c.dialConn(ctx, "client", wire.Series{})
+		c.spare, err = c.dialFirst(ctx)
 	}
 	if err != nil {
 		return nil, err
 	}
 	return c, nil
+}
+
+// dialFirst opens the connection of Dial.
+func (c *Client) dialFirst(ctx context.Context) (*authStream, error) {
+	s, err := c.dialConn(ctx, "client", wire.Auth{})
+	if err == nil && s.stopping {
+		s.conn.Close(transport.CodeDone, "")
+		s, err = nil, fmt.Errorf("%s: %w", c.cfg.Addr, ErrShuttingDown)
+	}
+	if errors.Is(err, ErrShuttingDown) { // it has answered only for the sake of clients that come back
+		err = &kindError{kind: ErrUnreachable, err: err}
+	}
+	return s, err
 }
 
 // takeConn provides a connection for the caller's exclusive use and returns its first authenticated
@@ -78,7 +93,7 @@ func (c *Client) takeConn(ctx context.Context, role string, series wire.Series) 
 		}
 		spare.conn.Close(transport.CodeDone, "") // frees the dead connection's socket
 	}
-	return c.dialConn(ctx, role, series)
+	return c.dialConn(ctx, role, wire.Auth{Series: series})
 }
 
 // Close closes all publishers, subscriptions and connections, and waits for the Client's goroutines to
@@ -149,24 +164,47 @@ func (c *Client) removePublisher(p *Publisher) {
 	delete(c.publishers, p)
 }
 
-// dialConn opens a connection and authenticates its first stream. role labels the connection in the
+// dialConn opens a connection and authenticates its first stream, as openStreamAs does. role labels the connection in the
 // statistics, unless Config.Transport sets another label.
-func (c *Client) dialConn(ctx context.Context, role string, series wire.Series) (*authStream, error) {
+func (c *Client) dialConn(ctx context.Context, role string, as wire.Auth) (*authStream, error) {
 	transportCfg := c.cfg.Transport
 	if transportCfg.Role == "" {
 		transportCfg.Role = role
 	}
-	conn, err := transport.Dial(ctx, c.cfg.Addr, c.cfg.TLS, transportCfg)
-	if err != nil {
-		return nil, dialError(err)
+	resolved, _ := transportCfg.Resolve() // transport.Dial reports the error
+	for giveUp := time.Now().Add(resolved.HandshakeTimeout); ; {
+		conn, err := transport.Dial(ctx, c.cfg.Addr, c.cfg.TLS, transportCfg)
+		if err != nil {
+			return nil, dialError(err)
+		}
+		s, err := c.openStreamAs(ctx, conn, as)
+		if err == nil {
+			c.startHeartbeat(s)
+			return s, nil
+		}
+		code := transport.CodeDone
+		if as.Refusals != nil { // the broker may have moved the series here, and must not forget it
+			code = transport.CodeSilent
+		}
+		conn.Close(code, "")
+		if !transport.RefusedByServer(err) || time.Now().After(giveUp) {
+			return nil, fmt.Errorf("%s: %w", c.cfg.Addr, err)
+		}
+		select { // the broker's accept queue was full
+		case <-time.After(rand.N(2 * transport.RetryPause)):
+		case <-ctx.Done(): // the next dial says so
+		}
 	}
-	s, err := c.openStreamAs(ctx, conn, series)
-	if err != nil {
-		conn.Close(transport.CodeDone, "")
-		return nil, fmt.Errorf("%s: %w", c.cfg.Addr, err)
+}
+
+func (c *Client) startHeartbeat(first *authStream) {
+	switch {
+	case !first.heartbeats:
+	case c.link != nil:
+		first.conn.StartHeartbeat(heartbeatPeriod)
+	default:
+		first.conn.StartHeartbeat(0)
 	}
-	c.link.enrol(conn)
-	return s, nil
 }
 
 // dialError classifies an error from transport.Dial as ErrUnreachable, ErrCertificate or ErrHandshake.

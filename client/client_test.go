@@ -10,6 +10,7 @@ import (
 
 	"github.com/quic-go/quic-go"
 
+	"felix/broker"
 	"felix/internal/felix/transport"
 	"felix/internal/felix/wire"
 )
@@ -204,6 +205,31 @@ func TestClosedIsNotLost(t *testing.T) {
 		}
 		if _, err := c.NewPublisher(within(t, time.Minute)); !errors.Is(err, net.ErrClosed) {
 			t.Errorf("NewPublisher after Close = %v", err)
+		}
+	})
+}
+
+// quic-go refuses a client whose handshake has ended while 32 others wait to be accepted.
+func TestDialOutlastsAFullAcceptQueue(t *testing.T) {
+	bubble(t, 10*time.Millisecond, func(t *testing.T, n *network) {
+		const clients = 50
+		l, errs := n.listen(t, transport.Config{}), make(chan error)
+		for range clients {
+			go func() {
+				c, err := Dial(within(t, time.Minute), n.config())
+				if err == nil {
+					err = c.Close(t.Context())
+				}
+				errs <- err
+			}()
+		}
+		pass(time.Second)
+		_, stop := serve(t, l, broker.Config{})
+		defer stop()
+		for range clients {
+			if err := <-errs; err != nil {
+				t.Error(err)
+			}
 		}
 	})
 }

@@ -136,8 +136,8 @@ const (
 )
 
 // WorkerError reports why a publish worker ended. All of the worker's queued and unacknowledged batches
-// fail with this error, as does every later Publish to that worker. With Config.Reconnect, only the batches
-// that were written fail, unless the worker gives up.
+// fail with this error, as does every later Publish to that worker. With Config.Reconnect, only batches
+// that were written can fail, unless the worker gives up.
 type WorkerError struct {
 	Worker int // index in the Publisher's pool
 	Cause  FailCause
@@ -190,6 +190,10 @@ func codeName(code uint64) string {
 		return "limit exceeded"
 	case uint64(transport.CodeShutdown):
 		return "shutting down"
+	case uint64(transport.CodeSilent):
+		return "no answer"
+	case uint64(transport.CodeReplaced):
+		return "replaced"
 	}
 	return fmt.Sprintf("code %d", code)
 }
@@ -201,7 +205,10 @@ type lostError struct{ cause error }
 
 func (e *lostError) Error() string {
 	closed, ok := errors.AsType[*quic.ApplicationError](e.cause)
-	if ok && !closed.Remote && closed.ErrorCode == transport.CodeShutdown { // see giveUp
+	if ok && closed.ErrorCode == transport.CodeSilent {
+		return fmt.Sprintf("%v: %s", ErrConnectionLost, closed.ErrorMessage)
+	}
+	if isReplaced(e.cause) {
 		return fmt.Sprintf("%v: the broker no longer answers on it", ErrConnectionLost)
 	}
 	if ok && isStop(closed) {

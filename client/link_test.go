@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"felix/broker"
 	"felix/internal/felix/transport"
 )
 
@@ -115,48 +116,18 @@ func TestLateBatchIsNotOvertaken(t *testing.T) {
 func TestSoundConnectionsAreKept(t *testing.T) {
 	for _, rtt := range []time.Duration{time.Millisecond, 70 * time.Millisecond, 900 * time.Millisecond} {
 		bubble(t, rtt, func(t *testing.T, n *network) {
-			defer n.fake(t, &fakeBroker{}, transport.Config{})()
+			_, stop := serve(t, n.listen(t, transport.Config{}), broker.Config{})
+			defer stop()
 			cfg := n.config()
 			cfg.Reconnect = &Reconnect{OnLoss: func(err error) { t.Errorf("round trip of %v: %v", rtt, err) }}
 			ctx := within(t, time.Hour)
 			c := n.dial(t, cfg)
 			defer c.Close(ctx)
 			must(c.NewPublisher(ctx))
-			<-c.link.ask().done
 			pass(time.Minute)
-			if got := n.sockets.Load(); got != 3 {
-				t.Errorf("round trip of %v: %d sockets were opened, want one for the sentinel and two for the publisher", rtt, got)
+			if got := n.sockets.Load(); got != 2 {
+				t.Errorf("round trip of %v: %d sockets were opened, want one for each connection", rtt, got)
 			}
-		})
-	}
-}
-
-// In a busy process, a knock can leave late. That must not cost the connection.
-func TestLateKnockIsNoBlock(t *testing.T) {
-	for name, tt := range map[string]struct {
-		answered, late int // knocks
-		want           bool
-	}{
-		"nothing has left":         {0, 2, true},
-		"the last knock is late":   {1, 1, false},
-		"heard before it was busy": {1, 2, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			onSite(t, func(c *Config) { c.Reconnect = &Reconnect{} }, func(t *testing.T, s *site) {
-				pass(time.Second)
-				e := listenTo(s.client.link.sentinel.Load().quicConn)
-				for range tt.answered {
-					e.knock()
-					pass(watchPeriod)
-				}
-				for range tt.late {
-					e.noteKnock()
-				}
-				e.stranded = true
-				if diff := cmp.Diff(tt.want, e.blocked()); diff != "" {
-					t.Errorf("blocked() (-want +got):\n%s", diff)
-				}
-			})
 		})
 	}
 }

@@ -334,12 +334,11 @@ func (c *Client) openPublishStreams(ctx context.Context) ([]*transport.Conn, []*
 			if err != nil {
 				return err
 			}
-			c.link.willSend(first.conn)
 			conns[i] = first.conn
 			connStreams[0] = first
 			for j := 1; j < perConn; j++ {
 				group.Go(func() error {
-					s, err := c.openStreamAs(groupCtx, first.conn, c.newSeries())
+					s, err := c.openStreamAs(groupCtx, first.conn, wire.Auth{Series: c.newSeries()})
 					connStreams[j] = s
 					return err
 				})
@@ -371,6 +370,7 @@ func startPublisher(c *Client, conns []*transport.Conn, streams []*authStream) *
 	for i, conn := range conns {
 		p.slots[i].dialling = newCtxMutex()
 		p.slots[i].conn.Store(conn)
+		p.slots[i].watch(c, conn)
 	}
 	for i, s := range streams {
 		w := newWorker(p, i, s)

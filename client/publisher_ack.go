@@ -10,6 +10,7 @@ import (
 
 	"github.com/quic-go/quic-go"
 
+	"felix/internal/felix/resend"
 	"felix/internal/felix/transport"
 	"felix/internal/felix/wire"
 )
@@ -101,7 +102,14 @@ func (a *Ack) At() time.Time {
 func (w *worker) startReading(s *authStream) {
 	done := make(chan struct{})
 	w.stream, w.in, w.readerDone = s.stream, s.in, done
-	w.encoder = frameWriter{limits: s.join}
+	w.out, w.kept, w.life = s.stream, nil, s.life
+	if s.life != "" {
+		w.kept = resend.NewWriter(s.stream, nil, false)
+		w.out = w.kept
+		endIfStopped(s.stream, w.kept)
+	}
+	w.refusals.Store(0)
+	w.encoder = frameWriter{limits: s.join, resumes: w.kept != nil}
 	w.queue.setLimits(s.join)
 	w.checks.begin(s.checksStreams)
 	w.in.measure(&w.ackWakeups)
@@ -121,7 +129,9 @@ func (w *worker) readLoop() {
 	for {
 		h, body, err := w.in.next()
 		if err != nil {
-			w.handleReadError(err)
+			if w.resume(err) {
+				continue
+			}
 			return
 		}
 		r, err := parseReply(h, body)
@@ -129,8 +139,8 @@ func (w *worker) readLoop() {
 			w.handleParseError(err)
 			return
 		}
-		if r.isReceipt {
-			err = w.confirm(r.read)
+		if r.receipt != nil {
+			err = w.confirm(*r.receipt)
 		} else {
 			err = w.resolveOldest(r)
 		}
@@ -202,12 +212,25 @@ func (w *worker) resolveOldest(r reply) error {
 		return fmt.Errorf("ack of request %d while %d is the oldest outstanding",
 			r.requestID, oldest.requestID)
 	}
-	w.outstanding.Pop()
-	// The broker reads in order, so it has also read the earlier batches that were sent without acks.
-	w.noAckRead = oldest.noAckBefore
-	w.publisher.admission.release(oldest.budgetBytes)
+	w.resolveFront(r, time.Now())
+	return nil
+}
 
-	now := time.Now()
+// resolveFront is resolveOldest for a reply that fits. The caller must hold w.mu.
+func (w *worker) resolveFront(r reply, now time.Time) {
+	oldest := w.outstanding.Pop()
+	// The broker reads in order, so it has also read the earlier batches that were sent without acks.
+	if oldest.noAckBefore.batches > w.noAckRead.batches {
+		w.noAckRead = oldest.noAckBefore
+	}
+	w.publisher.admission.release(oldest.budgetBytes)
+	if w.kept != nil && !r.endsStream { // the broker does not count such a frame as executed
+		w.kept.Confirm(oldest.endsAt.Load())
+	}
+	if r.refused {
+		w.refusals.Add(1)
+	}
+
 	switch {
 	case oldest.streamCheck:
 		w.takeStreamCheck(oldest.scope, r)
@@ -226,17 +249,24 @@ func (w *worker) resolveOldest(r reply) error {
 	}
 	w.resolveFlushMarkers(now)
 	w.limitFarewell()
-	return nil
 }
 
-// confirm takes a stopping broker's count of the batches without acks that it has read.
-func (w *worker) confirm(read tally) error {
+// confirm takes the broker's count of the batches without acks that it has read.
+func (w *worker) confirm(receipt wire.PublishReceipt) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	return w.confirmLocked(receipt)
+}
+
+func (w *worker) confirmLocked(receipt wire.PublishReceipt) error {
+	read := tally{batches: receipt.Batches, messages: receipt.Messages}
 	if read.batches > w.noAckSent.batches || read.messages > w.noAckSent.messages {
 		return fmt.Errorf("receipt for %d batches (%d messages), more than were sent", read.batches, read.messages)
 	}
 	w.noAckRead = read
+	if w.kept != nil {
+		w.kept.Confirm(receipt.Bytes)
+	}
 	w.limitFarewell()
 	return nil
 }
@@ -261,8 +291,7 @@ type reply struct {
 	refusal    string // the broker's reason, if refused
 	endsStream bool   // the broker has stopped reading the stream after this refusal
 
-	isReceipt bool
-	read      tally // what the receipt confirms
+	receipt *wire.PublishReceipt // in place of all else
 }
 
 // parseReply parses a binary or a JSON answer. If the broker sent an `error` message, parseReply
@@ -301,7 +330,7 @@ func parseJSONReply(body []byte) (reply, error) {
 			endsStream: m.Message == wire.MessageTenantMismatch || m.Message == wire.MessageForbidden,
 		}, nil
 	case wire.PublishReceipt:
-		return reply{isReceipt: true, read: tally{batches: m.Batches, messages: m.Messages}}, nil
+		return reply{receipt: &m}, nil
 	case wire.Error:
 		// The message has no request id, so it fails the whole worker rather than one publish.
 		return reply{}, &BrokerError{Message: m.Message}

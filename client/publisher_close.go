@@ -26,6 +26,9 @@ func (p *Publisher) Close(ctx context.Context) error {
 	}
 	p.stopCalls(ctx)
 	p.drainWorkers(ctx)
+	for i := range p.slots {
+		p.slots[i].freeze()
+	}
 	closeConns(p.conns())
 	for _, w := range p.workers {
 		w.ackTimer.Stop()

@@ -3,6 +3,7 @@ package client
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"felix/internal/felix/wire"
@@ -18,6 +19,10 @@ type outFrame struct {
 	noAckBefore tally
 	// sentAt is the time at which Write returned, and zero until then. It is guarded by worker.mu.
 	sentAt time.Time
+
+	// endsAt counts the bytes of the worker's streams up to the end of this frame. It is 0 until the frame is encoded for a
+	// stream that can be resumed.
+	endsAt atomic.Uint64
 
 	partOf *outFrame // the joined frame that this one was split from, or nil; see unjoin
 
@@ -135,13 +140,21 @@ func (s *frameSlab) next() *outFrame {
 type frameWriter struct {
 	limits   wire.JoinLimits
 	joinedOn bool // what the latest wire.PublishJoined has said
+
+	// For a stream that can be resumed.
+	resumes                bool
+	bytes                  uint64 // that it has encoded
+	refusals, toldRefusals uint64 // that the worker has read, and what the latest wire.RefusalReceipt has said
 }
 
 // encode returns the bytes to write, and the number of frames with batches in them. It takes the buffers of the group. A lone frame is
 // usually not copied.
 func (e *frameWriter) encode(group []*outFrame) (out *buffer, frames uint64) {
-	if f := group[0]; len(group) == 1 && !e.mustSwitchFor(f) {
+	defer func() { e.bytes += uint64(len(out.b)) }()
+	owesReceipt := e.resumes && e.refusals > e.toldRefusals
+	if f := group[0]; len(group) == 1 && !e.mustSwitchFor(f) && !owesReceipt {
 		out, f.buf = f.buf, nil
+		e.noteEnd(f, out)
 		return out, 1
 	}
 	size := 0
@@ -149,12 +162,16 @@ func (e *frameWriter) encode(group []*outFrame) (out *buffer, frames uint64) {
 		size += len(f.buf.b)
 	}
 	out = getBuffer(size)
+	if owesReceipt {
+		out.b, e.toldRefusals = wire.AppendMessage(out.b, wire.RefusalReceipt{Refusals: e.refusals}), e.refusals
+	}
 	for _, f := range group {
 		if e.mustSwitchFor(f) {
 			e.joinedOn = !e.joinedOn
 			out.b = wire.AppendMessage(out.b, wire.PublishJoined{On: e.joinedOn})
 		}
 		out.b = append(out.b, f.buf.b...)
+		e.noteEnd(f, out)
 		if !f.streamCheck {
 			frames++
 		}
@@ -162,6 +179,13 @@ func (e *frameWriter) encode(group []*outFrame) (out *buffer, frames uint64) {
 		f.buf = nil
 	}
 	return out, frames
+}
+
+// noteEnd takes the frame with which out ends.
+func (e *frameWriter) noteEnd(f *outFrame, out *buffer) {
+	if e.resumes && f.wantsAck() {
+		f.endsAt.Store(e.bytes + uint64(len(out.b)))
+	}
 }
 
 // mustSwitchFor reports whether the broker would miscount the batches of f.

@@ -19,9 +19,10 @@ func TestStopConfirmsWhatItHasRead(t *testing.T) {
 		end  func(s *site, publish func())
 		want outcome
 	}{
-		"stop":                 {func(s *site, _ func()) { s.stop() }, outcome{}},
-		"one batch on its way": {func(s *site, publish func()) { publish(); s.stop() }, outcome{true, 1, 2}},
-		"crash":                {func(s *site, _ func()) { s.crash() }, outcome{true, 3, 6}},
+		"stop":                              {func(s *site, _ func()) { s.stop() }, outcome{}},
+		"one batch on its way":              {func(s *site, publish func()) { publish(); s.stop() }, outcome{true, 1, 2}},
+		"crash":                             {func(s *site, _ func()) { s.crash() }, outcome{}},
+		"a crash with one batch on its way": {func(s *site, publish func()) { publish(); s.crash() }, outcome{true, 1, 2}},
 	} {
 		for _, encoding := range []Encoding{EncodingBinary, EncodingJSON} {
 			t.Run(fmt.Sprint(name, "/", encoding), func(t *testing.T) {

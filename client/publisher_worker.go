@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"felix/internal/felix/fifo"
+	"felix/internal/felix/resend"
 	"felix/internal/felix/transport"
 	"felix/internal/felix/wire"
 )
@@ -37,7 +39,8 @@ const (
 //  2. writeLoop writes that frame to the stream, together with other small ones if any are waiting.
 //  3. If the batch wants an acknowledgement (ack), readLoop reads it; see publisher_ack.go.
 //
-// If the stream fails, the worker ends for good or reconnects; see fail.
+// If the connection is lost, the worker may go on with another; see publisher_resume.go. If the stream fails, the worker ends
+// for good or reconnects; see fail.
 //
 // Write blocks for as long as the broker does not read. Acks must be handled meanwhile, so mu is
 // never held during a Write.
@@ -50,10 +53,17 @@ type worker struct {
 	queue sendQueue     // closed after the last Publish has returned
 	ended chan struct{} // closed when the worker has failed for good
 
+	// Replaced under mu: by writeLoop while no readLoop runs, and by readLoop when it resumes.
+	stream *quic.Stream
+	in     *frameReader // reads the acks
+
 	// Replaced only by writeLoop, under mu, while no readLoop runs.
-	stream     *quic.Stream
-	in         *frameReader  // reads the acks
-	readerDone chan struct{} // closed when readLoop returns
+	out        io.WriteCloser // kept, or else stream
+	kept       *resend.Writer // nil unless the stream can be resumed
+	life       string         // of the broker, if it can
+	readerDone chan struct{}  // closed when readLoop returns
+
+	refusals atomic.Uint64 // that were read on the stream, and on those that it resumes
 
 	// Owned by writeLoop.
 	group         []*outFrame // of the current write
@@ -61,7 +71,7 @@ type worker struct {
 	wakeupBatches uint64      // batches written since writeLoop last waited for work
 	wakeupBytes   uint64      // bytes written in the same period
 
-	series  wire.Series // of the latest attempt at a stream; owned by writeLoop
+	series  wire.Series // of the latest attempt at a stream; owned by readLoop while that runs
 	hurried bool        // Close has ended the wait for the subscriptions; owned by writeLoop
 
 	mu          sync.Mutex
@@ -80,6 +90,10 @@ type streamState struct {
 	// sentAll is true when every accepted batch is written and the client's half of the stream is
 	// about to close. Only then may the broker end its half.
 	sentAll bool
+
+	// Set while readLoop is looking for another stream. resuming is closed when that is over.
+	resuming     chan struct{}
+	stopResuming context.CancelFunc
 
 	checks streamChecks
 
@@ -173,11 +187,12 @@ func (w *worker) write() {
 		w.failUnsent(workerErr)
 		return
 	}
+	w.encoder.refusals = w.refusals.Load()
 	out, frames := w.encoder.encode(w.group)
 	size := uint64(len(out.b))
 	w.wakeupBytes += size
 	start := time.Now()
-	_, err := w.stream.Write(out.b)
+	_, err := w.out.Write(out.b)
 	end := time.Now()
 	putBuffer(out)
 	w.writeNs.Add(int64(end.Sub(start)))
@@ -246,7 +261,7 @@ func (w *worker) closeSendSide() {
 	w.limitFarewell()
 	w.mu.Unlock()
 	if sentAll {
-		w.stream.Close() // ends only the client's half
+		w.out.Close() // ends only the client's half
 	}
 }
 
@@ -262,6 +277,9 @@ func (w *worker) finished() bool {
 func (w *worker) limitFarewell() {
 	if w.finished() {
 		w.stream.SetReadDeadline(time.Now().Add(farewellWait))
+		if w.resuming != nil {
+			w.stopResuming()
+		}
 	}
 }
 
@@ -330,6 +348,12 @@ func (w *worker) cancelStream(cause FailCause) {
 	code := quic.StreamErrorCode(transport.CodeProtocol)
 	if cause == CauseClosed {
 		code = quic.StreamErrorCode(transport.CodeDone)
+	}
+	if w.kept != nil {
+		w.kept.End(w.err)
+	}
+	if w.resuming != nil {
+		w.stopResuming()
 	}
 	w.stream.CancelWrite(code)
 	if cause == CauseTimeout && !w.final {

@@ -11,11 +11,14 @@ import (
 // Reconnect makes open subscriptions and publishers outlast their connections. The zero value selects
 // the defaults, with which a client is back within 2 s of its broker.
 //
-// A subscription goes on at once, whether or not the application is reading, and reports the loss in
-// Events.Disconnected after the messages that came before it. A publisher fails the batches that it has
-// written and that have no ack, and never sends them again. If they arrive after all, they do so before
-// any later batch of their worker. The batches that it has not written wait until the Client's own
-// subscriptions are back.
+// A connection whose heartbeat is late is replaced. While the same broker lives, that loses nothing: a subscription
+// is handed over with its queue, and a publisher sends again what the broker has not taken. The broker keeps what
+// this needs for its idle timeout.
+//
+// After that or a restart, a subscription goes on from its position, whether or not the application is reading, and
+// reports the loss in Events.Disconnected after the messages that came before it. A publisher fails the batches whose
+// fate is unknown, and never sends them again. If they arrive after all, they do so before any later batch of their
+// worker. The batches that it has not written wait until the Client's own subscriptions are back.
 //
 // Both give up only if the broker's certificate is not trusted, or if the broker refuses the subscription
 // or a fixed Config.Token. Dial, NewPublisher, Subscribe and the cache requests try only once.
@@ -24,7 +27,8 @@ type Reconnect struct {
 	// pause is left out at random. All connections of a Client share it. If zero, 50 ms and 1 s.
 	MinDelay, MaxDelay time.Duration
 	// OnLoss, if not nil, is called once for each outage, when the first subscription or publish worker has
-	// lost its QUIC stream. err is Events.Disconnected or a *WorkerError.
+	// lost its QUIC stream. err is Events.Disconnected or a *WorkerError. It is no outage if all
+	// goes on with a connection that has replaced a late one.
 	OnLoss func(err error)
 	// OnBack, if not nil, is called when that outage is over: the broker answers, and nothing is reconnecting
 	// any more. The calls of OnLoss and OnBack take turns, and the Client does not wait for them.

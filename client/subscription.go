@@ -47,9 +47,11 @@ type Subscription struct {
 	readAll     atomic.Bool // readLoop has ended
 
 	// Owned by readLoop while it runs, and otherwise guarded by nextMu.
-	in      *frameReader // reads frames from source
-	account account
-	series  wire.Series
+	in       *frameReader // reads frames from source
+	account  account
+	series   wire.Series
+	asked    *eventConn // that of the latest request for an event stream
+	receipts *receipts  // nil unless the broker can hand the subscription over
 
 	nextMu      sync.Mutex // held during Next; guards the fields in this group
 	decoder     eventDecoder
@@ -91,7 +93,8 @@ type Events struct {
 	// dropped them, they were too old for replay, or each alone was above Config.MaxFrameBytes. With Restarted, it
 	// counts from the start of the new life.
 	Missed uint64
-	// Disconnected is the error with which Next would have ended without Config.Reconnect.
+	// Disconnected is the error with which Next would have ended without Config.Reconnect. It is not set if the subscription goes on
+	// with a connection that has replaced a late one.
 	Disconnected error
 }
 
@@ -100,7 +103,7 @@ func (e *Events) nextOffset() uint64 { return e.BaseOffset + uint64(len(e.Payloa
 
 func (e *Events) reportsLoss() bool { return e.Missed > 0 || e.Restarted }
 
-// ID returns the id that the broker gave to the subscription. Like ConnID and LocalAddr, it changes when
+// ID returns the id that the broker gave to the subscription. Like ConnID and LocalAddr, it can change when
 // the subscription reconnects.
 func (s *Subscription) ID() uint64 { return s.source.Load().id }
 
@@ -176,6 +179,9 @@ func (s *Subscription) next(ctx context.Context) (ev Events, err error) {
 
 // readFrom makes a new event stream the one that is read. The caller owns s.in.
 func (s *Subscription) readFrom(o opening) {
+	if s.receipts = nil; o.source.resumes {
+		s.receipts = countReceipts(o.source)
+	}
 	s.source.Store(o.source)
 	s.in = o.source.in
 	s.in.measure(&s.wakeups)
@@ -230,6 +236,7 @@ func (s *Subscription) Close() error {
 		s.detach()
 		s.nextMu.Unlock()
 		s.client.events.removeSubscription(s)
+		s.noteClosed()
 	})
 	return nil
 }
@@ -305,8 +312,12 @@ func (c *Client) subscribe(ctx context.Context, scope Scope, o SubscribeOptions)
 		notices:  o.Notices || c.cfg.Reconnect != nil,
 	}
 	s.unclosed, s.markClosed = context.WithCancel(context.Background())
-	opened, err := s.open(ctx, o.From)
+	opened, err := s.open(ctx, o.From, nil)
+	for isReplaced(err) {
+		opened, err = s.open(ctx, o.From, nil)
+	}
 	if err != nil {
+		s.noteClosed() // the broker may have made it
 		return nil, c.orClosed(err)
 	}
 	s.nextMu.Lock()

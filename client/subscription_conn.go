@@ -25,11 +25,10 @@ import (
 // The answer and the hello can arrive in either order. eventConn reads both, and its streamMatcher
 // pairs them up.
 type eventConn struct {
-	client    *Client
-	quicConn  *transport.Conn
-	matcher   *streamMatcher
-	loops     sync.WaitGroup // the goroutines acceptLoop, receive and exchange
-	closeOnce sync.Once
+	client   *Client
+	quicConn *transport.Conn
+	matcher  *streamMatcher
+	loops    sync.WaitGroup // the goroutines acceptLoop, receive and exchange
 
 	controlMu ctxMutex    // guards control; locked by subscribe until exchange has read the answer
 	control   *authStream // nil after an error, until subscribe opens a new control stream
@@ -38,6 +37,9 @@ type eventConn struct {
 	brokerStops   context.CancelFunc
 
 	replays atomic.Int64 // the paced ones
+
+	resumes bool // the broker keeps subscriptions for a handover
+	closed  closedSeries
 
 	cache cacheState // the Client's cache requests share this connection
 }
@@ -52,6 +54,11 @@ type eventStream struct {
 	first     Position    // of its first message; zero if the broker does not say
 	replayed  uint64      // messages from first on that are older than the subscription; likewise
 	pace      *replayPace // nil unless the broker replays at the application's pace
+
+	// For a subscription that the broker can hand over.
+	resumes     bool
+	resumed     bool               // the stream goes on with the bytes of an earlier one
+	endReceipts context.CancelFunc // nil until receipts are sent for it
 }
 
 // sendsNotices reports whether the broker tells of its drops and of a complete end.
@@ -65,6 +72,9 @@ func (s *eventStream) cancelWith(code transport.ApplicationErrorCode) {
 	if s.pace != nil {
 		s.pace.end(nil)
 	}
+	if s.endReceipts != nil {
+		s.endReceipts()
+	}
 }
 
 // newEventConn takes over the connection of control, and starts to accept event streams on it.
@@ -77,6 +87,7 @@ func newEventConn(c *Client, control *authStream) *eventConn {
 		cache:     cacheState{mu: newCtxMutex()},
 	}
 	e.brokerRunning, e.brokerStops = context.WithCancel(context.Background())
+	e.resumes = control.life != ""
 	e.setControl(control)
 	e.loops.Go(e.acceptLoop)
 	return e
@@ -84,7 +95,9 @@ func newEventConn(c *Client, control *authStream) *eventConn {
 
 // setControl takes a new control stream. A broker shows that it has begun to stop by ceasing to read it.
 func (e *eventConn) setControl(control *authStream) {
-	e.control = control
+	if e.control = control; control.stopping {
+		e.brokerStops()
+	}
 	writable := control.stream.Context()
 	context.AfterFunc(writable, func() {
 		if isStop(context.Cause(writable)) {
@@ -100,8 +113,10 @@ func (e *eventConn) alive() bool { return e.quicConn.Context().Err() == nil }
 func (e *eventConn) serves() bool { return e.alive() && e.brokerRunning.Err() == nil }
 
 // close closes the connection and waits for its goroutines.
-func (e *eventConn) close() {
-	e.closeOnce.Do(func() { e.quicConn.Close(transport.CodeDone, "") })
+func (e *eventConn) close() { e.closeAs(transport.CodeDone) }
+
+func (e *eventConn) closeAs(code transport.ApplicationErrorCode) {
+	e.quicConn.Close(code, "")
 	e.loops.Wait()
 }
 
@@ -159,6 +174,9 @@ func (e *eventConn) exchange(m wire.Subscribe) {
 		cursorErr := &CursorError{Reason: a.Reason, Requested: a.Requested, Available: a.Available}
 		e.matcher.requestFailed(cursorErr)
 	case nil: // err says why there is no answer
+		if stop := context.Cause(e.control.stream.Context()); isStop(stop) { // a stopping broker ends a stream that it has not read
+			err = stop
+		}
 		e.discardControl()
 		e.matcher.requestFailed(markLost(err))
 	default:
@@ -204,6 +222,7 @@ func (e *eventConn) acceptLoop() {
 		s, err := e.quicConn.AcceptUniStream(context.Background())
 		if err != nil {
 			e.matcher.connectionEnded(err)
+			e.releaseClosed(err)
 			return
 		}
 		e.loops.Go(func() { e.receive(s) })
@@ -312,8 +331,8 @@ func (p *eventPool) slotConn(ctx context.Context, slot *eventSlot) (*eventConn, 
 		slot.conn = nil
 	}
 	if l := p.client.link; l != nil && slot == &p.slots[0] {
-		if sentinel := l.sentinel.Load(); sentinel.alive() {
-			return sentinel, nil
+		if first := l.first.Load(); first.alive() {
+			return first, nil
 		}
 	}
 	conn, err := p.openConn(ctx)
@@ -321,7 +340,33 @@ func (p *eventPool) slotConn(ctx context.Context, slot *eventSlot) (*eventConn, 
 		return nil, err
 	}
 	slot.conn = conn
+	p.client.link.watch(conn.quicConn, "subscriber", func(old *transport.Conn, control *authStream) bool {
+		return p.takeOver(slot, old, control)
+	})
 	return conn, nil
+}
+
+// takeOver is watch.takeOver for a slot.
+func (p *eventPool) takeOver(slot *eventSlot, old *transport.Conn, control *authStream) bool {
+	if slot.mu.lock(old.Context()) != nil {
+		return false
+	}
+	late := slot.conn
+	if late == nil || late.quicConn != old {
+		slot.mu.unlock()
+		return false
+	}
+	conn := newEventConn(p.client, control)
+	added := p.addConn(conn)
+	if added {
+		slot.conn = conn
+	}
+	slot.mu.unlock()
+	if added {
+		late.closeAs(transport.CodeReplaced)
+		p.removeConn(late)
+	}
+	return added
 }
 
 // openConn returns a new connection, which is registered with the pool.
@@ -374,18 +419,19 @@ func (p *eventPool) removeSubscription(s *Subscription) {
 	delete(p.subs, s)
 }
 
-func (p *eventPool) hasSubscriptions() bool {
+// serves reports whether one of the pool's own connections does.
+func (p *eventPool) serves() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return len(p.subs) > 0
+	return slices.ContainsFunc(slices.Collect(maps.Keys(p.conns)), (*eventConn).serves)
 }
 
-// allAttached reports whether no subscription needs a new event stream.
-func (p *eventPool) allAttached() bool {
+// allAttached reports whether no subscription needs a new event stream to get the messages of a life, or of any if that is "".
+func (p *eventPool) allAttached(life string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for s := range p.subs {
-		if s.cutOff() {
+		if s.cutOff(life) {
 			return false
 		}
 	}

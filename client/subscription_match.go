@@ -201,10 +201,12 @@ func (r *subscribeRequest) succeed(s *eventStream) {
 		return
 	}
 	a := r.accepted
-	if a.Life != "" {
+	if a.Resumed {
+		s.first.Offset = a.Offset
+	} else if a.Life != "" {
 		s.first = Position{Life: a.Life, Offset: a.Offset, IngressMark: 1 + a.DroppedIngress}
 	}
-	s.replayed = a.Replayed
+	s.replayed, s.resumes, s.resumed = a.Replayed, a.Resumes, a.Resumed
 	if a.Paced {
 		s.pace = startPace(s)
 	}

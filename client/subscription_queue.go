@@ -168,11 +168,11 @@ func (s *Subscription) readLoop() {
 	var err error
 	for err == nil {
 		err = s.fillQueue()
-		s.cancelRead()
 		if s.canResume(err) {
 			err = s.resume(err)
 		}
 	}
+	s.cancelRead()
 	s.readAll.Store(true)
 	s.endQueue(err)
 }

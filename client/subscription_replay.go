@@ -52,15 +52,16 @@ func replayCost(payloads [][]byte) uint64 {
 	return wire.ReplayCost(uint64(len(payloads)), bytes)
 }
 
-// startPace reports on the replay of source, until the pace or the connection ends.
+// startPace reports on the replay of source.
 func startPace(source *eventStream) *replayPace {
 	const reportsPerWindow = 4
 	p := &replayPace{due: make(chan struct{}, 1), step: source.conn.replayWindow() / reportsPerWindow}
-	p.ctx, p.end = context.WithCancelCause(source.conn.quicConn.Context())
+	p.ctx, p.end = context.WithCancelCause(context.Background())
 	go p.report(source)
 	return p
 }
 
+// report runs until the pace or the connection of source ends.
 func (p *replayPace) report(source *eventStream) {
 	repeat := time.NewTicker(repeatProgress)
 	defer repeat.Stop()
@@ -71,6 +72,8 @@ func (p *replayPace) report(source *eventStream) {
 		case <-p.due:
 		case <-repeat.C:
 		case <-p.ctx.Done():
+			return
+		case <-source.conn.quicConn.Context().Done():
 			return
 		}
 		progress := wire.ReplayProgress{
@@ -124,11 +127,12 @@ func (s *Subscription) reportWait() {
 
 // A replayState keeps a dropping policy from a subscription that is catching up. It is guarded by Subscription.mu.
 type replayState struct {
-	active    bool        // the queue takes frames beyond its capacity
-	pace      *replayPace // of the stream that is being read; nil unless the broker waits for it
-	roomBytes int         // frameQueue.bytes when the queue last had room
-	trend     lag.Trend   // without a pace
-	began     time.Time   // of the trend's clock
+	active     bool        // the queue takes frames beyond its capacity
+	pace       *replayPace // of the stream that is being read; nil unless the broker waits for it
+	backlogEnd uint64      // the offset after the messages that a handover has found waiting
+	roomBytes  int         // frameQueue.bytes when the queue last had room
+	trend      lag.Trend   // without a pace
+	began      time.Time   // of the trend's clock
 
 	// An application that is slower than its stream gives up the replay. Under either policy its frames then give way to newer
 	// ones, because they are old, and each may join many batches.
@@ -146,12 +150,22 @@ func (s *Subscription) beginReplay(source *eventStream) {
 	}
 }
 
+// spareBacklog takes the messages below an offset for a replay, because they have waited for a handover and now come at once.
+func (s *Subscription) spareBacklog(end uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := &s.replay
+	if r.backlogEnd = end; !r.active && s.account.next < end {
+		r.active, r.trend, r.began = true, lag.Trend{}, time.Now()
+	}
+}
+
 // endPacedReplay takes the broker's word that the replay is over.
 func (s *Subscription) endPacedReplay(n wire.EventNotice) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.replay.pace.end(nil)
-	s.replay.active, s.replay.pace = false, nil
+	s.replay.active, s.replay.pace = n.Offset < s.replay.backlogEnd, nil
 	if n.OvertakenAt > 0 && s.queue != nil {
 		s.giveUpReplay(n.OvertakenAt)
 	}
@@ -170,7 +184,7 @@ func (s *Subscription) sparesReplay(ev *Events) bool {
 	switch read := s.stats.DeliveredMsgs; {
 	case r.pace != nil:
 		r.pace.arrived = s.account.cost
-	case ev.BaseOffset < source.first.Offset+source.replayed:
+	case ev.BaseOffset < max(r.backlogEnd, source.first.Offset+source.replayed):
 	case s.queue.frames.Len() == 0:
 		r.active = false
 	case r.trend.TooSlow(time.Since(r.began), read+s.stats.QueuedMsgs, read):

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"sync"
 
+	"felix/internal/felix/transport"
 	"felix/internal/felix/wire"
 )
 
@@ -17,15 +19,17 @@ type opening struct {
 	unnumbered uint64 // the part of gap.Missed that the broker dropped before it had offsets
 }
 
-// open asks the broker for an event stream that goes on at from, or without a position at s.start.
-func (s *Subscription) open(ctx context.Context, from Position) (opening, error) {
-	conn, err := s.client.events.slotConn(ctx, s.slot)
+// open asks the broker for an event stream that goes on at from, or without a position at s.start. If handover is not nil, it prefers
+// the bytes that follow it, and the opening then has only a source.
+func (s *Subscription) open(ctx context.Context, from Position, handover *wire.EventReceipt) (opening, error) {
+	conn, err := s.connect(ctx)
 	if err != nil {
 		return opening{}, err
 	}
+	s.asked = conn
 	ask := func(start Start) (*eventStream, error) {
 		s.series.Generation++
-		request := wire.Subscribe{Scope: s.scope, Notices: true, Life: from.Life, Series: s.series}
+		request := wire.Subscribe{Scope: s.scope, Notices: true, Life: from.Life, Series: s.series, Handover: handover}
 		if start != (Start{}) {
 			request.Start = &start
 			request.ReplayWindow, request.Sheds = conn.replayWindow(), s.client.cfg.SubQueuePolicy != PolicyBlock
@@ -47,6 +51,17 @@ func (s *Subscription) open(ctx context.Context, from Position) (opening, error)
 	return opening{source: source}, nil
 }
 
+// connect returns the connection for a new event stream. Only this step of a retry is cut short when the first connection ends,
+// because the broker would take a request that is given up for the end of the subscription.
+func (s *Subscription) connect(ctx context.Context) (*eventConn, error) {
+	if s.resuming.Load() {
+		var done func()
+		ctx, done = s.client.link.whileFirstLives(ctx)
+		defer done()
+	}
+	return s.client.events.slotConn(ctx, s.slot)
+}
+
 // openFrom opens an event stream with the oldest message that the broker has and that is not before from.
 func openFrom(from Position, ask func(Start) (*eventStream, error)) (opening, error) {
 	lifeUnknown := from.Life == ""
@@ -58,6 +73,8 @@ func openFrom(from Position, ask func(Start) (*eventStream, error)) (opening, er
 			source, err = ask(Start{})
 		}
 		switch {
+		case err == nil && source.resumed:
+			return opening{source: source}, nil
 		case err == nil && source.first.Life == from.Life:
 			return openingAt(source, from, lifeUnknown), nil
 		case err == nil: // only one of the two lives has a name, so the broker could not compare them
@@ -108,9 +125,11 @@ func (o opening) entry() entry {
 	return entry{id: source.id, life: source.first.Life, gap: o.gap, mark: source.first.IngressMark, unnumbered: o.unnumbered, pace: source.pace}
 }
 
-// cutOff reports whether the subscription needs a new event stream, even if readLoop has not noticed it yet.
-func (s *Subscription) cutOff() bool {
-	return !s.readAll.Load() && (s.resuming.Load() || !s.source.Load().conn.serves())
+// cutOff reports whether the subscription needs a new event stream, even if readLoop has not noticed it yet. If life is not "", it
+// is that of the broker which runs now.
+func (s *Subscription) cutOff(life string) bool {
+	source := s.source.Load()
+	return !s.readAll.Load() && (s.resuming.Load() || !source.conn.serves() || life != "" && life != source.first.Life)
 }
 
 // canResume reports whether the subscription goes on after its event stream has ended with err.
@@ -119,24 +138,43 @@ func (s *Subscription) canResume(err error) bool {
 		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, new(*ResetError)))
 }
 
-// resume replaces an event stream that has ended, and goes on after the last frame that readLoop has read.
+// resume replaces an event stream that has ended. It goes on after the last byte that readLoop has read, or if the broker cannot do
+// that, after the last frame.
 func (s *Subscription) resume(cause error) error {
 	s.resuming.Store(true)
 	defer s.resuming.Store(false)
-	link := s.client.link
+	link, old := s.client.link, s.source.Load()
 	link.doubt()
-	link.lost(cause)
-	s.pushSeam(seam{disconnected: cause})
+	tellLoss := sync.OnceFunc(func() {
+		link.lost(cause)
+		s.pushSeam(seam{disconnected: cause})
+	})
+	var handover *wire.EventReceipt
+	if s.receipts != nil && transport.MayResume(cause) {
+		handover = &wire.EventReceipt{SubscriptionID: old.id, Bytes: s.receipts.read.Load()}
+	} else {
+		s.cancelRead()
+	}
+	if handover == nil || !isReplaced(cause) {
+		tellLoss()
+	}
 
-	from := Position{Life: s.source.Load().first.Life, Offset: s.account.next, IngressMark: s.account.mark}
+	from := Position{Life: old.first.Life, Offset: s.account.next, IngressMark: s.account.mark}
 	var o opening
-	err := link.retry(s.unclosed, nil, func(ctx context.Context) (err error) {
-		o, err = s.open(ctx, from)
+	err := link.retry(s.unclosed, cause, nil, func(ctx context.Context) (err error) {
+		if o, err = s.open(ctx, from, handover); err != nil && !isReplaced(err) {
+			tellLoss()
+		}
 		return err
 	})
 	if err != nil {
 		return fmt.Errorf("subscribe %s again: %w", s.scope, err)
 	}
+	if o.source.resumed {
+		return s.takeHandover(old, o.source)
+	}
+	old.cancel()
+	tellLoss()
 	if from == (Position{}) { // nothing says what has happened in between
 		o.gap.Restarted = true
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	stdcmp "cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -131,12 +132,13 @@ func TestSubscriptionGoesOn(t *testing.T) {
 	for name, tt := range map[string]struct {
 		happen       func(*site)
 		ending, rest string
+		handedOver   string // with Reconnect, if that differs from rest
 	}{
-		"disconnected":    {func(s *site) { s.disconnect(); s.publish(2) }, "cut", "2 3"},
-		"away too long":   {func(s *site) { s.disconnect(); s.publish(7) }, "cut", "missed:3 5 6 7 8"},
-		"crash":           {func(s *site) { s.crash(); s.start(); s.publish(3) }, "cut", "restarted 2 3 4"},
-		"stop":            {func(s *site) { s.stop(); s.start() }, "end", "restarted"},
-		"a busy new life": {func(s *site) { s.stop(); s.start(); s.publish(5) }, "end", "restarted missed:1 3 4 5 6"},
+		"disconnected":    {func(s *site) { s.disconnect(); s.publish(2) }, "cut", "2 3", ""},
+		"away too long":   {func(s *site) { s.disconnect(); s.publish(7) }, "cut", "missed:3 5 6 7 8", "2 3 4 5 6 7 8"},
+		"crash":           {func(s *site) { s.crash(); s.start(); s.publish(3) }, "cut", "restarted 2 3 4", ""},
+		"stop":            {func(s *site) { s.stop(); s.start() }, "end", "restarted", ""},
+		"a busy new life": {func(s *site) { s.stop(); s.start(); s.publish(5) }, "end", "restarted missed:1 3 4 5 6", ""},
 	} {
 		for _, policy := range []Policy{PolicyDropNew, PolicyBlock} {
 			for how, reconnect := range map[string]*Reconnect{"by hand": nil, "by itself": {MinDelay: 20 * time.Second}} {
@@ -146,7 +148,7 @@ func TestSubscriptionGoesOn(t *testing.T) {
 						wantStory(t, s.sub, "0 1")
 						tt.happen(s)
 						if reconnect != nil {
-							wantStory(t, s.sub, "("+tt.ending+") "+tt.rest)
+							wantStory(t, s.sub, "("+tt.ending+") "+stdcmp.Or(tt.handedOver, tt.rest))
 							return
 						}
 						wantStory(t, s.sub, tt.ending)

@@ -34,7 +34,7 @@ func TestDeliveriesResumeInTimeAtLength(t *testing.T) {
 func runTroubles(t *testing.T, seeds int) {
 	for seed := range seeds {
 		trouble := troubles[seed%len(troubles)]
-		for _, packetSize := range []int{fullPacket, 0} { // with the default size, a connection that has moved comes back
+		for _, packetSize := range []int{fullPacket, 0} { // packets of the default size pass every black hole
 			t.Run(fmt.Sprint(seed, " ", trouble.name, " ", packetSize), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					b := startBroadcast(t, rand.New(rand.NewPCG(uint64(seed), 2)), trouble.reconnects, packetSize)
@@ -73,7 +73,7 @@ var troubles = []struct {
 		b.wantNewsWithin(blackHoleWithin)
 		b.wantNewsWithin(backWithin)
 	}},
-	{"a black hole that no move mends", true, func(b *broadcast) {
+	{"a black hole that no new connection mends", true, func(b *broadcast) {
 		pick(b.random, &b.path.narrowUp, &b.path.narrowDown).Store(everyPort)
 		time.Sleep(time.Minute) // a new connection could not even shake hands
 		if b.path.packetSize > narrowPacket && b.losses.Load() == 0 {
@@ -262,11 +262,15 @@ func (b *broadcast) wantNewsWithin(limit time.Duration) {
 // cut is short enough for all connections with Reconnect to survive.
 func (b *broadcast) cut(length time.Duration) {
 	b.t.Logf("cut for %v", length)
+	before := map[*endpoint.Conn]time.Duration{} // lost acks may have raised it
+	for _, c := range b.monitor.Open() {
+		before[c] = c.Stats().RTTSmoothed
+	}
 	b.partition(length)
 	b.nextProbe += length + backWithin
 	b.wantNewsWithin(backWithin)
 	for _, c := range b.monitor.Open() {
-		if got, want := c.Stats().RTTSmoothed, 4*b.path.delay; got > want*5/4+5*time.Millisecond { // each end has the delay
+		if got, want := c.Stats().RTTSmoothed, 4*b.path.delay; got > max(want*5/4+5*time.Millisecond, before[c]) { // each end has the delay
 			b.t.Errorf("a client reports a round trip of %v on a path of %v", got, want)
 		}
 	}
@@ -292,7 +296,7 @@ func (b *broadcast) cutSubscribers(length time.Duration) {
 func (b *broadcast) resumeAtOnce() {
 	b.cutSubscribers(b.seconds(12, 19))
 	roundTrip := 4 * b.path.delay
-	limit := 400*time.Millisecond + 6*roundTrip
+	limit := time.Second + 6*roundTrip // until the next dial sends a packet, and what follows that
 	b.mu.Lock()
 	had := make([]int, len(b.viewers))
 	for i, r := range b.viewers {

@@ -1,6 +1,7 @@
-// Package model_test holds broker and client to five rules: every message is delivered, or the application is told that it was
-// not; a client that reconnects loses nothing without need; a subscriber sheds alone; one that replays is no worse off than a
-// live one; and one that keeps up gets the whole burst. It uses only their public API, in simulated time.
+// Package model_test holds broker and client to six rules: every message is delivered, or the application is told that it was
+// not; a client that reconnects loses nothing without need; replacing a connection is free; a subscriber sheds alone;
+// one that replays is no worse off than a live one; and one that keeps up gets the whole burst.
+// It uses only their public API, in simulated time.
 //
 // A seed chooses the settings, the applications and the mishaps. It does not fix the order in which goroutines run, so repeat
 // a seed that has failed with -count.

@@ -5,7 +5,6 @@ import (
 	"hash/crc32"
 	"math"
 	"net"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -18,12 +17,11 @@ import (
 type path struct {
 	delay      time.Duration
 	packetSize int
-	// Full packets are lost in that direction for the clients' sockets up to this port. Later sockets and spare ones get
+	// Full packets are lost in that direction for the clients' sockets up to this port. Later sockets get
 	// another route, because nothing discovers the MTU of a simulated network.
 	narrowUp, narrowDown atomic.Int64
 	shortfall            atomic.Int64 // how far below a full packet the hole begins, if not at narrowPacket
 	lossPercent          atomic.Int64
-	dialled              sync.Map // the ports from which a handshake has begun
 }
 
 const (
@@ -57,12 +55,7 @@ func (e pathEnd) WriteTo(packet []byte, to net.Addr) (int, error) {
 	}
 	most := fullPacket - cmp.Or(e.path.shortfall.Load(), fullPacket-narrowPacket)
 	unlucky := int64(crc32.ChecksumIEEE(packet)%100) < e.path.lossPercent.Load() // the bytes are encrypted
-	const longHeader = 0x80
-	if packet[0]&longHeader != 0 {
-		e.path.dialled.Store(client.Port, true)
-	}
-	_, dialled := e.path.dialled.Load(client.Port)
-	inHole := dialled && int64(client.Port) <= narrow.Load() || narrow.Load() == everyPort
+	inHole := int64(client.Port) <= narrow.Load()
 	if unlucky || inHole && int64(len(packet)) > most {
 		return len(packet), nil
 	}

@@ -69,6 +69,12 @@ func (r *router) unplug(owner string) {
 	}
 }
 
+func (r *router) unplugPort(port int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.sockets[port-1].unplugged = true
+}
+
 func (r *router) freeze() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

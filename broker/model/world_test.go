@@ -97,10 +97,13 @@ func (w *world) transport(addr func() *net.UDPAddr) endpoint.Config {
 }
 
 // shortToken returns a token that the broker accepts for two seconds.
-func shortToken(tenant string) (string, error) {
+func shortToken(tenant string) (string, error) { return token(tenant, 2*time.Second) }
+
+// token returns one that the broker accepts for so long.
+func token(tenant string, validFor time.Duration) (string, error) {
 	const brokersLeeway = time.Minute
 	perms := []string{broker.ActionPublish.Permission("*"), broker.ActionSubscribe.Permission("*"), broker.ActionCacheRead.Permission("*")}
-	return broker.MintToken(signingKey, keyID, tenant, perms, time.Now().Add(-brokersLeeway), 2*time.Second)
+	return broker.MintToken(signingKey, keyID, tenant, perms, time.Now().Add(-brokersLeeway), validFor)
 }
 
 func (w *world) dial(ctx context.Context, c client.Config) (*client.Client, error) {

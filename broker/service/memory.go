@@ -41,6 +41,9 @@ type MemoryUse struct {
 	// CacheBytes limits the content of all caches.
 	CacheBytes int64 `json:"cache_bytes"`
 
+	// ResumeBytes is what the broker keeps now for clients that can go on with another connection.
+	ResumeBytes int64 `json:"resume_bytes"`
+
 	// Fixed overheads, and the counts that they are multiplied by.
 	ConnBytes         int64 `json:"conn_bytes"`          // per connection
 	Streams           int   `json:"client_streams"`      // QUIC streams opened by clients
@@ -63,7 +66,7 @@ const (
 
 // Sum returns the memory limit for the process.
 func (m MemoryUse) Sum() int64 {
-	return m.withoutClients() + m.unread() + m.ingress() + m.Egress() + m.overhead()
+	return m.withoutClients() + m.unread() + m.ingress() + m.Egress() + m.ResumeBytes + m.overhead()
 }
 
 // ordinary returns the memory limit for the Go runtime. For unread data, it counts only the allowance of
@@ -127,6 +130,7 @@ func (m MemoryUse) String() string {
 			m.SubscriberQueueSize/mib, m.SubscriberEgress/mib, m.SubscriberTotal/mib),
 		fmt.Sprintf("%d MiB of publishes per connection (at most %d MiB)",
 			m.ConnIngressBytes/mib, m.IngressBytes/mib),
+		fmt.Sprintf("at most %d MiB for clients that reconnect", (m.SubscriberTotal+m.IngressBytes)/mib),
 		fmt.Sprintf("%d MiB of unread data per connection", m.unreadPerConn()/mib),
 		fmt.Sprintf("%d MiB of unfinished frames while there is a connection", m.UnfinishedBytes/mib),
 		fmt.Sprintf("%d KiB per connection, %d KiB per client stream, "+
@@ -165,6 +169,7 @@ func (s *Service) currentBudget(l *transport.Listener) MemoryUse {
 	m.Subscribers = clients.Subscribers
 	m.Streams = clients.ClientStreams
 	m.Subscriptions = clients.Subscriptions
+	m.ResumeBytes = clients.ResumeBytes
 	if l != nil {
 		m.Handshakes = l.Handshakes()
 	}

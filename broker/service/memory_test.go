@@ -108,6 +108,7 @@ func TestMemoryText(t *testing.T) {
 	const want = "memory limit 100 MiB" +
 		", plus 2 MiB per subscription and 3 MiB per connection with subscriptions (at most 4 MiB)" +
 		", plus 5 MiB of publishes per connection (at most 6 MiB)" +
+		", plus at most 10 MiB for clients that reconnect" +
 		", plus 8 MiB of unread data per connection" +
 		", plus 9 MiB of unfinished frames while there is a connection" +
 		", plus 10 KiB per connection, 11 KiB per client stream, 12 KiB per subscription and 13 KiB per handshake"

@@ -61,6 +61,8 @@ const (
 	CodeLimit      = transport.CodeLimit      // a limit was exceeded
 	CodeShutdown   = transport.CodeShutdown   // this end is shutting down
 	CodeNoProgress = transport.CodeNoProgress // full-size packets do not reach the peer
+	CodeSilent     = transport.CodeSilent     // the peer has not answered in time, which may be the fault of the network
+	CodeReplaced   = transport.CodeReplaced   // another connection has taken over
 )
 
 // Errors that tell apart the causes of client.ErrUnreachable. Test for them with errors.Is.

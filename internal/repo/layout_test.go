@@ -110,7 +110,7 @@ var prohibitions = []struct {
 		why: "a witness shares no code with the bench"},
 	{from: []string{"broker", "broker/internal/...", "client/...", "internal/felix/transport"},
 		butFrom: []string{"broker/internal/brokertest", "broker/internal/metrics"}, to: everything,
-		butTo: slices.Concat(small, []string{"broker/internal/...", "client/endpoint", "internal/felix/fifo", "internal/felix/lag", "internal/felix/wire", "internal/felix/transport", "internal/felix/rawcall"}),
+		butTo: slices.Concat(small, []string{"broker/internal/...", "client/endpoint", "internal/felix/fifo", "internal/felix/lag", "internal/felix/wire", "internal/felix/transport", "internal/felix/rawcall", "internal/felix/resend"}),
 		why:   "broker and client are libraries that know only the protocol"},
 	{from: []string{"broker/..."}, to: []string{"latencydemo/...", "presets", "internal/record/...", "internal/plan/...", "internal/session/..."},
 		why: "the system under test knows nothing of benchmarks"},

@@ -56,11 +56,11 @@ type Config struct {
 	// that is longer, although small ones are acked. quic-go cannot recover from such an MTU black hole. If lost packets fill
 	// the congestion window, only the peer's keep-alives tell it from a cut, which takes three to six times as long.
 	// IsNoProgress recognizes the resulting error. The timeout applies only to connections that may
-	// send packets larger than 1200 bytes. If zero, 10 s; if negative, nothing watches the data.
+	// send packets larger than 1200 bytes, and whose peer answers no heartbeats. If zero, 10 s; if negative, nothing watches the data.
 	// On a connection that was quiet before, the detection can take up to 4 s longer.
 	ProgressTimeout time.Duration
 
-	// IdleTimeout closes a connection that has received nothing for this long. The smaller of the two
+	// IdleTimeout closes a connection that has received nothing, or no answer to its heartbeats, for this long. The smaller of the two
 	// endpoints' values applies, but quic-go raises the peer's value to at least 5 s. If zero, 30 s; if
 	// negative, there is no timeout.
 	IdleTimeout time.Duration
@@ -240,6 +240,7 @@ func (c Config) quicConfig() *quic.Config {
 		MaxIncomingStreams:             c.MaxIncomingStreams,
 		MaxIncomingUniStreams:          c.MaxIncomingUniStreams,
 		InitialPacketSize:              uint16(c.PacketSize),
+		EnableDatagrams:                true, // for heartbeats
 		DisablePathMTUDiscovery:        c.DisableMTUDiscovery,
 	}
 	if c.IdleTimeout < 0 {

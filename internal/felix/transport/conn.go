@@ -22,8 +22,9 @@ type Conn struct {
 	cfg    Config
 	remote netip.AddrPort // the peer's address when the connection began
 	sock   *socket
-	paths  paths
-	moved  atomic.Bool // either end has used another address, so the socket has not counted everything
+	moved  atomic.Bool // the peer has used another address, so the socket has not counted everything
+
+	heartbeat atomic.Pointer[heartbeat] // nil until StartHeartbeat
 
 	// Optional parts of the statistics.
 	peer      *peer      // the socket's counters for the remote address; nil if the socket has none
@@ -130,8 +131,8 @@ func (c *Conn) run() {
 	c.release()
 }
 
-// sampleUntilDone records samples for the monitor until the connection ends. It also runs the watchdog,
-// and closes the connection if full-size packets no longer reach the peer.
+// sampleUntilDone records samples for the monitor until the connection ends. Unless the peer answers
+// heartbeats, it also runs the watchdog, and closes the connection if full-size packets no longer reach the peer.
 func (c *Conn) sampleUntilDone() {
 	var (
 		monitorTick   <-chan time.Time // stays nil, and so never fires, without periodic sampling
@@ -157,9 +158,12 @@ func (c *Conn) sampleUntilDone() {
 		case <-c.Context().Done():
 			return
 		case <-progressTimer.C:
+			if c.heartbeat.Load() != nil {
+				continue
+			}
 			c.hasMoved() // the peer may be back before anybody asks
 			if stuck := progress.look(c.ConnectionStats()); stuck && c.cfg.closesIfStuck() {
-				c.closeForNoProgress()
+				c.closeForNoProgress(c.cfg.ProgressTimeout)
 				return
 			}
 			if progress.wantsAck() && c.cfg.closesIfStuck() {
@@ -198,7 +202,7 @@ func (c *Conn) release() {
 		return
 	}
 	time.Sleep(c.lingerTime())
-	c.closeErr = errors.Join(c.paths.close(), c.releaseSocket())
+	c.closeErr = c.releaseSocket()
 }
 
 // maxLinger limits how long the socket stays open after its connection was closed; see Close.
@@ -235,6 +239,26 @@ func pairName(qc *quic.Conn) string {
 		return "" // only TLS 1.3 sessions have a name
 	}
 	return hex.EncodeToString(name)
+}
+
+// Ping makes a living peer send an ack, whether or not its application reads. quic-go has no API for a PING frame, so Ping
+// resets a new stream, which passes a closed flow control window but not a full congestion window. It returns false if the
+// peer allows no more streams.
+func (c *Conn) Ping() bool {
+	s, err := c.OpenStream()
+	if err == nil {
+		s.CancelWrite(quic.StreamErrorCode(CodeDone))
+		s.CancelRead(quic.StreamErrorCode(CodeDone))
+	}
+	return err == nil
+}
+
+// hasMoved reports whether the peer has been seen at another address than its first.
+func (c *Conn) hasMoved() bool {
+	if addrPort(c.RemoteAddr()) != c.remote {
+		c.moved.Store(true)
+	}
+	return c.moved.Load()
 }
 
 // bytesTaken returns the number of bytes that the connection has consumed from quic-go's receive queue.

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"weak"
@@ -113,7 +114,38 @@ func (s *SendStream) Acked() bool {
 	stream := reflect.ValueOf(s.SendStream)
 	unsent := private(stream, "dataForWriting").Len() > 0 || !private(stream, "nextFrame").IsNil()
 	dropped := !private(stream, "resetErr").IsNil() || !private(stream, "shutdownErr").IsNil()
-	return !unsent && !dropped && private(stream, "numOutstandingFrames").Int() == 0 && private(stream, "retransmissionQueue").Len() == 0
+	return !unsent && !dropped && !hasUnacked(stream)
+}
+
+// dataWaits reports whether a stream has sent data that the peer has not acked, or whether that is unknown.
+func (c *Conn) dataWaits() bool {
+	if !QUICIsTested() {
+		return true
+	}
+	var streams []reflect.Value
+	for _, name := range []string{"outgoingUniStreams", "outgoingBidiStreams", "incomingBidiStreams"} {
+		table := private(private(reflect.ValueOf(c.Conn), "streamsMap"), name)
+		mutex := lock(table)
+		for _, entry := range private(table, "streams").Seq2() {
+			if entry.Kind() == reflect.Struct {
+				entry = entry.FieldByName("stream")
+			}
+			streams = append(streams, entry)
+		}
+		mutex.Unlock()
+	}
+	return slices.ContainsFunc(streams, func(s reflect.Value) bool {
+		if s.Type() == reflect.TypeFor[*quic.Stream]() {
+			s = private(s, "sendStr")
+		}
+		defer lock(s).Unlock()
+		return hasUnacked(s)
+	})
+}
+
+// hasUnacked takes a *quic.SendStream that is locked.
+func hasUnacked(stream reflect.Value) bool {
+	return private(stream, "numOutstandingFrames").Int() > 0 || private(stream, "retransmissionQueue").Len() > 0
 }
 
 // A piece is the data of one stream in one packet. quic-go stores each piece by itself until it is read.

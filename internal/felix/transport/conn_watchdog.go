@@ -9,10 +9,10 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// A connection can fail in two ways, which QUIC's public counters tell apart:
+// The watchdog is for a peer that answers no heartbeats. Its connection can fail in two ways, which QUIC's public counters tell apart:
 //
-//   - It is silent. The path may be cut or the peer frozen, and both may come back. It is for those who know more to give
-//     up: a client whose other connections are answered, or a broker that must stop.
+//   - It is silent. The path may be cut or the peer frozen, and both may come back. That is left to the idle timeout, or
+//     to a broker that must stop.
 //   - It is stuck: small packets pass, and full ones do not. That is an MTU black hole. quic-go never reduces the packet size
 //     of a path, so the watchdog closes the connection.
 
@@ -44,14 +44,6 @@ func (p pulse) ackedSince(before pulse) bool {
 	const assumed = 100 * time.Millisecond
 	moved := p.latest == assumed && p.deviation == 0 && before.latest != assumed
 	return p != before && !moved
-}
-
-// Carried reports whether more data has got through since an earlier moment, in either direction, than a probe timeout sends.
-func (c *Conn) Carried(since quic.ConnectionStats) bool {
-	const probes = 2 * maxPacketSize
-	now := c.ConnectionStats()
-	return beyondAcks(now.BytesReceived-since.BytesReceived, now.PacketsReceived-since.PacketsReceived) > probes ||
-		beyondAcks(now.BytesSent-since.BytesSent, now.PacketsSent-since.PacketsSent) > probes && pulseOf(now).ackedSince(pulseOf(since))
 }
 
 // beyondAcks returns how many bytes some packets have had beyond those of as many acks.
@@ -177,7 +169,7 @@ func (w *watchdog) wantsAck() bool {
 }
 
 // IsNoProgress reports whether err means that either endpoint closed the connection because its full
-// packets were not arriving for Config.ProgressTimeout. To connect over a path that carries only small
+// packets were not arriving. To connect over a path that carries only small
 // packets, dial again with PacketSize 1200 and DisableMTUDiscovery.
 func IsNoProgress(err error) bool {
 	var app *quic.ApplicationError
@@ -193,14 +185,14 @@ func (c Config) closesIfStuck() bool {
 func (c *Conn) ProgressTimeout() time.Duration { return c.cfg.ProgressTimeout }
 
 // closeForNoProgress closes a stuck connection with a message that suggests a workaround.
-func (c *Conn) closeForNoProgress() {
+func (c *Conn) closeForNoProgress(stuckFor time.Duration) {
 	mtu := c.cfg.PacketSize
 	if c.peer != nil {
 		mtu = max(mtu, c.peer.mtu())
 	}
 	text := fmt.Sprintf("no progress for at least %v: the peer answers, but full packets (%d bytes) "+
-		"do not seem to reach it (MTU black hole?); "+
-		"dial again with packet_size 1200 and mtu_discovery false", c.cfg.ProgressTimeout, mtu)
+		"do not seem to pass (MTU black hole?); "+
+		"dial again with packet_size 1200 and mtu_discovery false", stuckFor, mtu)
 	c.cfg.Logger.Warn("connection closed: "+text, "conn", c.id, "role", c.cfg.Role)
 	_ = c.CloseWithError(CodeNoProgress, text) // an error means that the connection has ended already
 }

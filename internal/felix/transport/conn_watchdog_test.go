@@ -288,41 +288,30 @@ func (c cutConn) WriteTo(b []byte, to net.Addr) (int, error) {
 	return narrowConn{c.PacketConn, c.cut}.WriteTo(b, to)
 }
 
-// After a cut, quic-go's next probe can be as far away as the cut was long, unless the receiver moves the connection. The
-// latency decides when it is due. Either way, both ends then report the round trip of the path.
+// After a cut, quic-go's next probe can be as far away as the cut was long. The latency decides when it is due.
+// Both ends then report the round trip of the path.
 func TestCutIsNoBlackHole(t *testing.T) {
 	const ms, s = time.Millisecond, time.Second
 	for _, latency := range []time.Duration{ms, 3 * ms, 5 * ms, 10 * ms} {
 		for _, length := range []time.Duration{3 * s, 5 * s, 8 * s, 9 * s, 12 * s} {
-			for _, moves := range []bool{false, true} {
-				t.Run(fmt.Sprint(length, " at ", latency, " moves ", moves), func(t *testing.T) {
-					synctest.Test(t, func(t *testing.T) { cutThrice(t, latency, length, moves) })
-				})
-			}
+			t.Run(fmt.Sprint(length, " at ", latency), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { cutThrice(t, latency, length) })
+			})
 		}
 	}
 }
 
-func cutThrice(t *testing.T, latency, length time.Duration, moves bool) {
+func cutThrice(t *testing.T, latency, length time.Duration) {
 	cut := new(atomic.Bool)
 	dialled, accepted := simulatedPairThrough(t, Config{PacketSize: simMTU}, latency, func(c net.PacketConn) net.PacketConn { return cutConn{c, cut} })
 	within := length + time.Second
-	if moves {
-		within = time.Second
-	}
 	bulk(t, accepted, dialled, 100<<10)
 	rtt := accepted.Stats().RTTMin
 	for range 3 {
 		pass(100 * time.Millisecond)
 		cut.Store(true)
 		dialled.Ping()
-		time.AfterFunc(length, func() {
-			if cut.Store(false); moves {
-				if err := dialled.Move(t.Context()); err != nil {
-					t.Error(err)
-				}
-			}
-		})
+		time.AfterFunc(length, func() { cut.Store(false) })
 		back := time.Now().Add(length)
 		if bulk(t, accepted, dialled, 1<<20); time.Since(back) > within {
 			t.Errorf("the data has arrived %v after the cut, want at most %v", time.Since(back), within)
@@ -336,34 +325,6 @@ func cutThrice(t *testing.T, latency, length time.Duration, moves bool) {
 	pass(withoutAcks)
 	if err := context.Cause(dialled.Context()); err != nil {
 		t.Errorf("the connection has ended: %v", err)
-	}
-}
-
-// The counters of the first socket lack what has taken the other path, even after a move back.
-func TestMoveOnRealSockets(t *testing.T) {
-	id := newIdentity(t)
-	dialled, accepted := pairOn(t, listen(t, id, Config{}), id, Config{})
-	bulk(t, accepted, dialled, 1<<20)
-	home := dialled.LocalAddr().String()
-	for range 3 {
-		if err := dialled.Move(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		for back := false; !back; {
-			dialled.paths.mu.Lock()
-			back = !dialled.paths.away
-			dialled.paths.mu.Unlock()
-			bulk(t, dialled, accepted, 1<<20)
-			bulk(t, accepted, dialled, 1<<20)
-		}
-		local, remote := dialled.Stats(), accepted.Stats()
-		if local.Local != home || remote.Remote != home || local.DatagramsSent != nil {
-			t.Errorf("from %s, the ends have %+v and %+v", home, local, remote)
-		}
-	}
-	closeConn(t, dialled)
-	if _, err := dialled.paths.spareSocket.conn.WriteTo([]byte("x"), dialled.RemoteAddr()); !errors.Is(err, net.ErrClosed) {
-		t.Errorf("the second socket is not closed: %v", err)
 	}
 }
 

@@ -113,8 +113,8 @@ func leaseSocket(remote *net.UDPAddr, cfg Config) (socketLease, error) {
 	return socketLease{sock: sock, isNew: true, release: sock.close}, nil
 }
 
-// retryPause is the delay before retrying a handshake that the server refused.
-const retryPause = 100 * time.Millisecond
+// RetryPause is the delay before retrying a handshake that the server refused.
+const RetryPause = 100 * time.Millisecond
 
 // handshake connects to the server, retrying refusals until shortly before the deadline. ctx must have
 // a deadline.
@@ -132,16 +132,16 @@ func handshake(ctx context.Context, sock *socket, remote net.Addr, tlsConf *tls.
 			dialCtx = withDiagnosis(ctx) // each attempt is a new connection
 		}
 		qc, err := sock.quic.Dial(dialCtx, remote, tlsConf, cfg.quicConfig())
-		if !refusedByServer(err) {
+		if !RefusedByServer(err) {
 			return qc, err
 		}
 		// The server has too many handshakes in progress, or is shutting down. Give up just before the
 		// deadline, because the refusal is a more informative error than a timeout.
-		if deadline, _ := ctx.Deadline(); time.Until(deadline) < 2*retryPause {
+		if deadline, _ := ctx.Deadline(); time.Until(deadline) < 2*RetryPause {
 			return nil, err
 		}
 		select {
-		case <-time.After(retryPause):
+		case <-time.After(RetryPause):
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		}

@@ -22,6 +22,8 @@ const (
 	CodeLimit      ApplicationErrorCode = 3 // a limit was exceeded
 	CodeShutdown   ApplicationErrorCode = 4 // this end is shutting down
 	CodeNoProgress ApplicationErrorCode = 5 // full-size packets do not reach the peer; see IsNoProgress
+	CodeSilent     ApplicationErrorCode = 6 // the peer has not answered in time, which may be the fault of the network
+	CodeReplaced   ApplicationErrorCode = 7 // another connection has taken over
 )
 
 // Errors that Dial may wrap. Test for them with errors.Is.
@@ -52,7 +54,7 @@ func explainHandshakeError(err error, cfg Config, answered bool) error {
 	if cause := certificateError(err); cause != nil {
 		return fmt.Errorf("%w: %w", ErrUntrusted, cause)
 	}
-	if refusedByServer(err) { // Dial has already retried until the timeout
+	if RefusedByServer(err) { // Dial has already retried until the timeout
 		return fmt.Errorf("%w by the server for %v: it is stopping, or has too many handshakes in progress",
 			ErrRefused, cfg.HandshakeTimeout)
 	}
@@ -81,9 +83,9 @@ func noAnswerError(cfg Config, answered bool) error {
 		ErrNoAnswer, cfg.HandshakeTimeout, sizeHint)
 }
 
-// refusedByServer reports whether the server answered with a QUIC CONNECTION_REFUSED error. A closed
-// port does not count.
-func refusedByServer(err error) bool {
+// RefusedByServer reports whether the server answered with a QUIC CONNECTION_REFUSED error. A closed
+// port does not count. If the server's accept queue is full, that error ends a connection for which Dial has succeeded.
+func RefusedByServer(err error) bool {
 	var transportErr *quic.TransportError
 	if !errors.As(err, &transportErr) {
 		return false
@@ -114,4 +116,12 @@ func certificateError(err error) error {
 		return invalid
 	}
 	return nil
+}
+
+// MayResume reports whether err has ended a connection, and neither end has meant to end what was under way on it.
+func MayResume(err error) bool {
+	if closed, ok := errors.AsType[*quic.ApplicationError](err); ok {
+		return closed.ErrorCode == CodeReplaced || closed.ErrorCode == CodeSilent || closed.ErrorCode == CodeNoProgress
+	}
+	return errors.As(err, new(*quic.IdleTimeoutError)) || errors.As(err, new(*quic.StatelessResetError))
 }

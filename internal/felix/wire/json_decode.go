@@ -298,6 +298,13 @@ const (
 	fieldJoinBytes
 	fieldOn
 	fieldChecksStreams
+	fieldHeartbeats
+	fieldResumes
+	fieldStopping
+	fieldRefusals
+	fieldBytes
+	fieldResumed
+	fieldHandover
 
 	fieldCount // the number of fields above
 )
@@ -351,6 +358,13 @@ var fieldNames = [fieldCount]string{
 	fieldJoinBytes:      "join_bytes",
 	fieldOn:             "on",
 	fieldChecksStreams:  "checks_streams",
+	fieldHeartbeats:     "heartbeats",
+	fieldResumes:        "resumes",
+	fieldStopping:       "stopping",
+	fieldRefusals:       "refusals",
+	fieldBytes:          "bytes",
+	fieldResumed:        "resumed",
+	fieldHandover:       "handover",
 }
 
 // fieldByName is the inverse of fieldNames.

@@ -59,7 +59,7 @@ func (d *decoder) message(typ []byte) Message {
 	case typeAuth:
 		return parseAuth(d)
 	case typeAuthOK:
-		return AuthOK{ServerFlags: d.flags(fieldServerFlags), Join: parseJoinLimits(d), ChecksStreams: d.optBool(fieldChecksStreams)}
+		return parseAuthOK(d)
 	case typePublish:
 		return parsePublish(d)
 	case typePublishMany:
@@ -69,7 +69,13 @@ func (d *decoder) message(typ []byte) Message {
 	case typePublishError:
 		return PublishError{RequestID: d.uint64(fieldRequestID), Message: d.text(fieldMessage)}
 	case typePublishReceipt:
-		return PublishReceipt{Batches: d.uint64(fieldBatches), Messages: d.uint64(fieldMessages)}
+		return parsePublishReceipt(d)
+	case typeRefusalReceipt:
+		return RefusalReceipt{Refusals: d.uint64(fieldRefusals)}
+	case typeEventReceipt:
+		return EventReceipt{SubscriptionID: d.uint64(fieldSubscriptionID), Bytes: d.uint64(fieldBytes)}
+	case typeUnsubscribe:
+		return Unsubscribe{Series: d.text(fieldSeries)}
 	case typePublishJoined:
 		return PublishJoined{On: d.optBool(fieldOn)}
 	case typeSubscribe:

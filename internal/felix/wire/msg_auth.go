@@ -23,6 +23,14 @@ type Auth struct {
 	Series Series
 	// Joins asks for the extension that PublishJoined describes.
 	Joins bool
+	// Heartbeats offers to answer heartbeats on this connection, which are QUIC datagrams. Package transport has their format.
+	Heartbeats bool
+	// Resumes asks the broker to keep what a new connection needs to go on with this stream's Series, and with that of each of its
+	// subscriptions. PublishReceipt and EventReceipt describe the extension.
+	Resumes bool
+	// Refusals, unless it is nil, says that this stream goes on with the publishes of its Series. It is what a RefusalReceipt
+	// would say.
+	Refusals *uint64
 }
 
 // Type returns "auth".
@@ -36,12 +44,16 @@ func (m Auth) appendFields(dst []byte) []byte {
 	}
 	dst = m.Series.appendFields(dst)
 	dst = appendOptBoolField(dst, fieldNotices, m.Notices)
-	return appendOptBoolField(dst, fieldJoins, m.Joins)
+	dst = appendOptBoolField(dst, fieldJoins, m.Joins)
+	dst = appendOptBoolField(dst, fieldHeartbeats, m.Heartbeats)
+	dst = appendOptBoolField(dst, fieldResumes, m.Resumes)
+	return appendOptUintField(dst, fieldRefusals, m.Refusals)
 }
 
 func parseAuth(d *decoder) Auth {
 	m := Auth{TenantID: d.text(fieldTenantID), Token: d.text(fieldToken), Notices: d.optBool(fieldNotices)}
 	m.Series, m.Joins = parseSeries(d), d.optBool(fieldJoins)
+	m.Heartbeats, m.Resumes, m.Refusals = d.optBool(fieldHeartbeats), d.optBool(fieldResumes), d.optUint64(fieldRefusals)
 	if d.has(fieldClientFlags) {
 		flags := d.flags(fieldClientFlags)
 		m.ClientFlags = &flags
@@ -59,6 +71,12 @@ type AuthOK struct {
 	// ChecksStreams answers Auth.Notices. The broker then takes a binary publish with a request id and no payloads as a
 	// question: it publishes nothing, and its ack has the refusal that a message for the same stream would get, if any.
 	ChecksStreams bool
+	// Heartbeats accepts Auth.Heartbeats. Both ends then send them.
+	Heartbeats bool
+	// Life grants Auth.Resumes, unless it is "". It is that of Subscribed.
+	Life string
+	// Stopping says that the broker has begun to stop. It serves the stream only to let the client go on with what it had.
+	Stopping bool
 }
 
 // Type returns "auth_ok".
@@ -66,5 +84,18 @@ func (AuthOK) Type() string { return typeAuthOK }
 
 func (m AuthOK) appendFields(dst []byte) []byte {
 	dst = m.Join.appendFields(appendUintField(dst, fieldServerFlags, uint64(m.ServerFlags)))
-	return appendOptBoolField(dst, fieldChecksStreams, m.ChecksStreams)
+	dst = appendOptBoolField(dst, fieldChecksStreams, m.ChecksStreams)
+	dst = appendOptBoolField(dst, fieldHeartbeats, m.Heartbeats)
+	return appendOptBoolField(appendOptTextField(dst, fieldLife, m.Life), fieldStopping, m.Stopping)
+}
+
+func parseAuthOK(d *decoder) AuthOK {
+	return AuthOK{
+		ServerFlags:   d.flags(fieldServerFlags),
+		Join:          parseJoinLimits(d),
+		ChecksStreams: d.optBool(fieldChecksStreams),
+		Heartbeats:    d.optBool(fieldHeartbeats),
+		Life:          d.optText(fieldLife),
+		Stopping:      d.optBool(fieldStopping),
+	}
 }

@@ -37,6 +37,9 @@ type Subscribe struct {
 	ReplayWindow uint64
 	// Sheds says that the client would rather lose messages than hold up a publisher. It counts only with ReplayWindow.
 	Sheds bool
+	// Handover, unless it is nil, asks to go on with an earlier subscription of the Series and the Life, after the bytes that the
+	// client has read. If the broker no longer has that, it makes a new subscription from the other fields.
+	Handover *EventReceipt
 }
 
 // Type returns "subscribe".
@@ -50,11 +53,14 @@ func (m Subscribe) appendFields(dst []byte) []byte {
 	dst = appendOptBoolField(dst, fieldNotices, m.Notices)
 	dst = appendOptTextField(dst, fieldLife, m.Life)
 	dst = appendOptCountField(dst, fieldReplayWindow, m.ReplayWindow)
+	if h := m.Handover; h != nil {
+		dst = appendUintField(appendUintField(dst, fieldHandover, h.SubscriptionID), fieldBytes, h.Bytes)
+	}
 	return appendOptBoolField(dst, fieldSheds, m.Sheds)
 }
 
 func parseSubscribe(d *decoder) Subscribe {
-	return Subscribe{
+	m := Subscribe{
 		Scope:          d.scope(fieldStream),
 		SubscriptionID: d.optUint64(fieldSubscriptionID),
 		Start:          parseStart(d),
@@ -64,6 +70,10 @@ func parseSubscribe(d *decoder) Subscribe {
 		ReplayWindow:   d.optCount(fieldReplayWindow),
 		Sheds:          d.optBool(fieldSheds),
 	}
+	if d.has(fieldHandover) {
+		m.Handover = &EventReceipt{SubscriptionID: d.uint64(fieldHandover), Bytes: d.uint64(fieldBytes)}
+	}
+	return m
 }
 
 // Subscribed confirms a Subscribe. The broker then starts delivering payloads.
@@ -82,13 +92,21 @@ type Subscribed struct {
 	DroppedIngress uint64
 	// Paced grants Subscribe.ReplayWindow. It is sent only with Life.
 	Paced bool
+	// Resumes says that the broker keeps the subscription for a Subscribe.Handover. It is sent only with Life.
+	Resumes bool
+	// Resumed grants Subscribe.Handover. All else is then as it was, and only SubscriptionID and Offset are sent. The messages
+	// below that offset come at once, as those of a replay do.
+	Resumed bool
 }
 
 // Type returns "subscribed".
 func (Subscribed) Type() string { return typeSubscribed }
 
 func (m Subscribed) appendFields(dst []byte) []byte {
-	dst = appendUintField(dst, fieldSubscriptionID, m.SubscriptionID)
+	dst = appendOptBoolField(appendUintField(dst, fieldSubscriptionID, m.SubscriptionID), fieldResumed, m.Resumed)
+	if m.Resumed {
+		return appendUintField(dst, fieldOffset, m.Offset)
+	}
 	if m.Life == "" {
 		return dst
 	}
@@ -96,16 +114,18 @@ func (m Subscribed) appendFields(dst []byte) []byte {
 	dst = appendUintField(dst, fieldOffset, m.Offset)
 	dst = appendOptCountField(dst, fieldReplayed, m.Replayed)
 	dst = appendOptCountField(dst, fieldDroppedIngress, m.DroppedIngress)
-	return appendOptBoolField(dst, fieldPaced, m.Paced)
+	return appendOptBoolField(appendOptBoolField(dst, fieldPaced, m.Paced), fieldResumes, m.Resumes)
 }
 
 func parseSubscribed(d *decoder) Subscribed {
-	m := Subscribed{SubscriptionID: d.uint64(fieldSubscriptionID), Life: d.optText(fieldLife)}
-	if m.Life != "" {
+	m := Subscribed{SubscriptionID: d.uint64(fieldSubscriptionID), Resumed: d.optBool(fieldResumed)}
+	if m.Resumed {
+		m.Offset = d.uint64(fieldOffset)
+	} else if m.Life = d.optText(fieldLife); m.Life != "" {
 		m.Offset = d.uint64(fieldOffset)
 		m.Replayed = d.optCount(fieldReplayed)
 		m.DroppedIngress = d.optCount(fieldDroppedIngress)
-		m.Paced = d.optBool(fieldPaced)
+		m.Paced, m.Resumes = d.optBool(fieldPaced), d.optBool(fieldResumes)
 	}
 	return m
 }

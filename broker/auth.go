@@ -33,15 +33,16 @@ func (refuseAll) Verify(string, string) (*Grant, error) {
 }
 
 // A Grant holds the permissions of a token within one tenant. It applies to the QUIC stream that
-// the token authenticated, and remains valid for that stream even after the token expires.
+// the token authenticated, and to that stream's subscriptions, for as long as a Keyring would accept the token.
 type Grant struct {
 	tenant string
 	perms  []string
+	until  time.Time // zero if it never expires
 }
 
 // NewGrant returns a grant with the permissions of a token, for use in your own Verifier. A
 // permission looks like "stream.publish:stream:TENANT/NAMESPACE/STREAM", where * stands for any
-// part. A permission that does not parse allows nothing.
+// part. A permission that does not parse allows nothing. The grant never expires.
 func NewGrant(tenant string, perms []string) *Grant {
 	return &Grant{tenant: tenant, perms: perms}
 }
@@ -199,7 +200,7 @@ func (k *Keyring) Verify(tenant, token string) (*Grant, error) {
 	if c.TenantID != tenant {
 		return nil, fmt.Errorf("token of tenant %q", c.TenantID)
 	}
-	return NewGrant(tenant, c.Perms), nil
+	return &Grant{tenant: tenant, perms: c.Perms, until: c.ExpiresAt.Add(tokenLeeway)}, nil
 }
 
 // verificationKey returns the key that the header of t names. The token is not verified yet.

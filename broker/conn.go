@@ -63,6 +63,7 @@ type conn struct {
 
 	mu       sync.Mutex
 	draining bool                       // the broker is shutting down; streams must stop reading
+	grants   []*Grant                   // of each tenant that has authenticated a stream, the one that lasts longest
 	streams  map[*clientStream]struct{} // client streams that are being served
 	subs     map[uint64]*subscription   // live subscriptions by id; nil for a reserved id
 }

@@ -220,7 +220,6 @@ const failureDelay = time.Second
 // another stream of the connection has authenticated.
 //
 // Clients with valid tokens are not slowed down, even if they share the address with an attacker.
-// Streams that have authenticated stay open, even if their token has expired since.
 func (s *clientStream) handleAuthFailure(tenant string, err error) {
 	b := s.conn.broker
 	b.authFailures.Add(1)
@@ -255,7 +254,7 @@ func (l *connLimits) countAuthFailure(c *conn) bool {
 
 // startWatch starts the watchdog goroutine, which enforces two timeouts: AuthTimeout for
 // connections that do not authenticate, and FrameTimeout for clients that stall in the middle of a
-// frame. A single polling goroutine avoids a timer per stream. It exits when Shutdown or Close
+// frame. It also ends the streams of expired tokens. A single polling goroutine avoids a timer per stream. It exits when Shutdown or Close
 // begins. The caller must hold b.mu.
 func (b *Broker) startWatch() {
 	if b.watchEnded != nil {
@@ -288,6 +287,7 @@ func (b *Broker) watch() {
 		b.closeUnauthenticated(interval)
 		for _, c := range b.openConns() {
 			c.endSlowStreams(interval)
+			c.renewOrEnd(time.Now())
 		}
 	}
 }
@@ -323,8 +323,8 @@ func (c *conn) endSlowStreams(elapsed time.Duration) {
 		if c.draining {
 			continue // shutdown has already stopped the readers
 		}
-		// Set tooSlow first: the expired deadline wakes the reader, which then reads tooSlow.
-		s.tooSlow.Store(&refusal{code: transport.CodeLimit, message: why})
+		// Set cutOff first: the expired deadline wakes the reader, which then reads cutOff.
+		s.cutOff.Store(&refusal{code: transport.CodeLimit, message: why})
 		s.recv.SetReadDeadline(longAgo)
 	}
 }

@@ -43,7 +43,8 @@ type clientStream struct {
 	late     bool // it was opened after the broker began to stop, and may only go on with what the client had
 
 	watched frames.Watch            // detects stalled frames; used only by Broker.watch
-	tooSlow atomic.Pointer[refusal] // set when Broker.watch ends the stream of a slow client
+	cutOff  atomic.Pointer[refusal] // set when Broker.watch ends the stream, because its client is slow or its token has expired
+	granted atomic.Pointer[Grant]   // the next value of grant; nil before authentication, and once the token has expired
 
 	grant   *Grant // what the client's token allows; nil before authentication
 	offsets bool   // the client wants event frames with base offsets
@@ -184,6 +185,11 @@ func (s *clientStream) serveRequests() error {
 		h, err := s.in.Header()
 		if err != nil {
 			return headerError(err)
+		}
+		if s.granted.Load() != s.grant {
+			if err := s.takeRenewal(); err != nil {
+				return err
+			}
 		}
 		err = s.execute(h)
 		if s.ledger != nil {
@@ -388,6 +394,8 @@ func (s *clientStream) authenticate() error {
 		return errLongSeries
 	}
 	s.grant = grant
+	s.conn.noteGrant(grant)
+	s.granted.Store(grant)
 	s.series = auth.Series
 	s.notices, s.owesReceipt = auth.Notices, auth.Notices
 	if s.resumes = s.conn.broker.keeperOf(auth, grant.Tenant()); s.send == nil {
@@ -401,6 +409,9 @@ func (s *clientStream) authenticate() error {
 		return nil
 	}
 	accepted := wire.AuthOK{ServerFlags: wire.KnownFlags, ChecksStreams: auth.Notices, Stopping: s.late}
+	if auth.Notices {
+		accepted.ExpiresMs = grant.remainingMs()
+	}
 	if s.resumes != nil {
 		accepted.Life, s.refusalsRead = s.conn.broker.life, auth.Refusals
 	}
@@ -496,10 +507,14 @@ func protocolError(err error) error { return &violation{transport.CodeProtocol, 
 // end writes the outstanding replies and closes both directions of the stream. cause decides
 // whether the stream is finished normally, refused with a message, or reset.
 func (s *clientStream) end(cause error) {
-	if slow := s.tooSlow.Load(); slow != nil && errors.Is(cause, os.ErrDeadlineExceeded) {
-		s.conn.broker.warn("stream ended", "remote", s.conn.remote, "tenant", s.conn.tenantName(), "cause", slow.message)
-		if cause = slow; s.stallsAnew() {
-			cause = &violation{code: transport.CodeSilent, err: slow}
+	switch why := s.cutOff.Load(); {
+	case why == nil || !errors.Is(cause, os.ErrDeadlineExceeded):
+	case why == errExpired:
+		cause = why
+	default:
+		s.conn.broker.warn("stream ended", "remote", s.conn.remote, "tenant", s.conn.tenantName(), "cause", why.message)
+		if cause = why; s.stallsAnew() {
+			cause = &violation{code: transport.CodeSilent, err: why}
 		}
 	}
 	var refused *refusal
@@ -523,9 +538,7 @@ func (s *clientStream) end(cause error) {
 	case errors.Is(cause, os.ErrDeadlineExceeded):
 		// The broker is shutting down. The sending side stays open until the connection closes,
 		// because ending it would tell the client that we read everything.
-		if s.owesReceipt && s.receipt.Batches > 0 {
-			s.replies.add(s.receipt)
-		}
+		s.addLastReceipt()
 		_, _ = s.replies.drain() // there is nobody to report an error to
 		s.recv.CancelRead(quic.StreamErrorCode(transport.CodeShutdown))
 		// A client that may come back must not wait for the answer to a request that was not read.
@@ -536,6 +549,13 @@ func (s *clientStream) end(cause error) {
 		}
 	default: // the client stopped reading replies, or the connection has ended
 		s.reset(transport.CodeDone)
+	}
+}
+
+// addLastReceipt tells a publisher without acks how far the broker has read.
+func (s *clientStream) addLastReceipt() {
+	if s.owesReceipt && s.receipt.Batches > 0 {
+		s.replies.add(s.receipt)
 	}
 }
 
@@ -557,7 +577,9 @@ func (s *clientStream) finish() {
 
 // refuse tells the client why the stream ends, and ends both directions.
 func (s *clientStream) refuse(r *refusal) {
-	s.confirmReads()
+	if s.confirmReads(); r == errExpired {
+		s.addLastReceipt()
+	}
 	if r.request != nil {
 		s.replies.add(wire.PublishError{RequestID: *r.request, Message: r.message})
 	} else {

@@ -247,6 +247,7 @@ func (s *clientStream) subscribe(m wire.Subscribe) error {
 		}
 		return nil
 	}
+	sub.grant.Store(s.grant)
 	b.subscribesAccepted.Add(1)
 	reply := wire.Subscribed{SubscriptionID: sub.id}
 	if sub.notices.wanted {

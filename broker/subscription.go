@@ -48,6 +48,8 @@ type subscription struct {
 	mu   sync.Mutex // release it with unlock after anything that may set wakeOthers
 	work sync.Cond  // L is mu; the writer goroutine waits here
 
+	grant atomic.Pointer[Grant] // that allows it; nil once that has expired
+
 	conn *conn // changes only by a handover
 
 	// The life cycle.

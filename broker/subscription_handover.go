@@ -68,7 +68,11 @@ func (h *handover) release() {
 	defer h.mu.Unlock()
 	h.stopExpiry()
 	h.End(context.Cause(h.ctx))
-	h.stream.Load().CancelWrite(quic.StreamErrorCode(transport.CodeDone))
+	code := quic.StreamErrorCode(transport.CodeDone)
+	if reset, ok := errors.AsType[*quic.StreamError](context.Cause(h.ctx)); ok {
+		code = reset.ErrorCode
+	}
+	h.stream.Load().CancelWrite(code)
 }
 
 func (h *handover) stopExpiry() {
@@ -128,6 +132,7 @@ func (s *clientStream) handOver(m wire.Subscribe) (*wire.Subscribed, error) {
 	h.use(c, send)
 	old.CancelWrite(quic.StreamErrorCode(transport.CodeReplaced))
 
+	sub.grant.Store(s.grant)
 	c.enrol(sub)
 	sub.mu.Lock()
 	sub.conn = c

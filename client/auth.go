@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 	"time"
 
@@ -29,7 +30,8 @@ type authStream struct {
 
 	// As in wire.AuthOK.
 	checksStreams, heartbeats, stopping bool
-	life                                string // "" unless the broker keeps what another connection needs to go on
+	expiresIn                           time.Duration // from the answer on; 0 if the broker does not say
+	life                                string        // "" unless the broker keeps what another connection needs to go on
 }
 
 // authTimeout is the maximum time for opening and authenticating one stream, which normally takes one
@@ -63,6 +65,11 @@ func (c *Client) openStreamAs(ctx context.Context, conn *transport.Conn, as wire
 	if err := c.authenticate(ctx, s, token, as.Refusals); err != nil {
 		abandon(stream)
 		return nil, c.openError(ctx, token, err)
+	}
+	if c.cfg.TokenFunc != nil && s.expiresIn > 0 {
+		if _, running := c.renewing.LoadOrStore(conn, nil); !running {
+			go c.keepTokenFresh(conn, s.expiresIn)
+		}
 	}
 	return s, nil
 }
@@ -99,6 +106,7 @@ func (c *Client) authenticate(ctx context.Context, s *authStream, token string, 
 	case wire.AuthOK:
 		s.flags, s.join, s.checksStreams = m.ServerFlags, m.Join, m.ChecksStreams
 		s.heartbeats, s.life, s.stopping = m.Heartbeats, m.Life, m.Stopping
+		s.expiresIn = time.Duration(min(m.ExpiresMs, math.MaxInt64/uint64(time.Millisecond))) * time.Millisecond
 		s.join.Bytes = min(s.join.Bytes, uint64(c.cfg.MaxFrameBytes))
 	case wire.OK: // an older broker, which ignores ClientFlags
 		s.flags = wire.OriginalV1Flags
@@ -108,6 +116,41 @@ func (c *Client) authenticate(ctx context.Context, s *authStream, token string, 
 		return fmt.Errorf("auth: unexpected answer %q", m.Type())
 	}
 	return nil
+}
+
+// leastRenewalPause keeps a TokenFunc that has no new token from being asked in a tight loop.
+const leastRenewalPause = 250 * time.Millisecond
+
+// keepTokenFresh shows the broker a token of Config.TokenFunc whenever half the time of the last one has passed. That keeps all
+// streams of the connection open. It takes a stream of its own, because the broker may not be reading the others.
+func (c *Client) keepTokenFresh(conn *transport.Conn, expiresIn time.Duration) {
+	defer c.renewing.Delete(conn)
+	for expiry := time.Now().Add(expiresIn); time.Now().Before(expiry); {
+		select {
+		case <-time.After(max(time.Until(expiry)/2, leastRenewalPause)):
+		case <-conn.Context().Done():
+			return
+		}
+		s, err := c.openStream(conn.Context(), conn)
+		if err != nil {
+			if !hasEnded(conn) && !errors.Is(err, ErrShuttingDown) {
+				c.losses.add(loss{text: "cannot renew the token", reason: reasonOf(err)}, 0)
+			}
+			continue
+		}
+		if abandon(s.stream); s.expiresIn == 0 {
+			return
+		}
+		if renewed := time.Now().Add(s.expiresIn); renewed.After(expiry) {
+			expiry = renewed
+		}
+	}
+}
+
+// expired reports whether the broker has ended the stream because of its token.
+func (s *authStream) expired() bool {
+	stop, ok := errors.AsType[*quic.StreamError](context.Cause(s.stream.Context()))
+	return ok && stop.ErrorCode == quic.StreamErrorCode(transport.CodeExpired)
 }
 
 // openError converts a failure in openStream into one of this package's errors. If ctx is done, its

@@ -77,6 +77,9 @@ func (c *Client) cacheRequest(
 	}
 	defer cache.mu.unlock()
 
+	if cache.stream != nil && cache.stream.expired() {
+		cache.discardStream()
+	}
 	if cache.stream == nil {
 		cache.stream, err = c.openStream(ctx, conn.quicConn)
 		if err != nil {

@@ -25,6 +25,8 @@ type Client struct {
 	losses lossLog
 	link   *link // nil without Config.Reconnect
 
+	renewing sync.Map // has each *transport.Conn for which keepTokenFresh runs
+
 	mu         sync.Mutex              // guards the fields in this group
 	closing    bool                    // Close has begun
 	publishers map[*Publisher]struct{} // open publishers, which Close must close
@@ -87,11 +89,11 @@ func (c *Client) takeConn(ctx context.Context, role string, series wire.Series) 
 	c.spare = nil
 	c.mu.Unlock()
 	if spare != nil {
-		alive := spare.conn.Context().Err() == nil
+		alive := spare.conn.Context().Err() == nil && !spare.expired()
 		if alive {
 			return spare, nil
 		}
-		spare.conn.Close(transport.CodeDone, "") // frees the dead connection's socket
+		spare.conn.Close(transport.CodeDone, "") // frees its socket
 	}
 	return c.dialConn(ctx, role, wire.Auth{Series: series})
 }

@@ -30,9 +30,9 @@ type Config struct {
 	TLS *tls.Config
 	// Tenant and Token authenticate every stream that the client opens.
 	Tenant, Token string
-	// TokenFunc, if not nil, takes the place of Token, for tokens that expire. It is called for every stream
-	// that the client opens, also concurrently, so it should keep a token that is costly to get. It must return
-	// when ctx is done.
+	// TokenFunc, if not nil, takes the place of Token, for tokens that expire, because the broker then ends their streams. It is
+	// called for every stream that the client opens, also concurrently, and for each connection when half the time of its token has
+	// passed. So it should keep a token that is costly to get. It must return when ctx is done.
 	TokenFunc func(ctx context.Context) (string, error)
 	// Reconnect, if not nil, makes subscriptions and publishers connect again when they lose their connection.
 	Reconnect *Reconnect

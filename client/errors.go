@@ -24,8 +24,11 @@ var (
 	ErrCertificate = errors.New("broker's certificate not trusted")
 	// ErrHandshake means that the peer answered but refused the QUIC or TLS handshake.
 	ErrHandshake = errors.New("handshake refused by the peer")
-	// ErrAuth means that the broker rejected the tenant and token. The error is an *AuthError.
+	// ErrAuth means that the broker rejected the tenant and token. The error is an *AuthError, unless it matches ErrTokenExpired.
 	ErrAuth = errors.New("authentication failed")
+	// ErrTokenExpired means that the broker has ended a subscription or a publish worker, because its token has expired. Such an
+	// error also matches ErrAuth.
+	ErrTokenExpired = errors.New(wire.MessageExpired)
 	// ErrLimit means that the broker has reached a limit on its clients, either in total or per
 	// address. The error is a *LimitError.
 	ErrLimit = errors.New("refused by a limit of the broker")
@@ -51,7 +54,12 @@ var ErrUncommitted = errors.New("publish not yet committed")
 func hasReason(message string, target error) bool {
 	return errors.Is(target, ErrOverloaded) && strings.HasPrefix(message, wire.PrefixOverloaded) ||
 		errors.Is(target, ErrUnknownStream) && strings.HasPrefix(message, wire.PrefixUnknownStream) ||
-		errors.Is(target, ErrTooLong) && strings.HasPrefix(message, wire.PrefixTooLarge)
+		errors.Is(target, ErrTooLong) && strings.HasPrefix(message, wire.PrefixTooLarge) ||
+		fitsExpiry(target) && message == wire.MessageExpired
+}
+
+func fitsExpiry(target error) bool {
+	return errors.Is(target, ErrTokenExpired) || errors.Is(target, ErrAuth)
 }
 
 // ErrMisaddressed ends a subscription to which the broker has sent a batch with the id of another.
@@ -92,7 +100,7 @@ type BrokerError struct{ Message string }
 
 func (e *BrokerError) Error() string { return e.Message }
 
-// Is matches ErrOverloaded, ErrUnknownStream or ErrTooLong, if that is the broker's reason.
+// Is matches ErrOverloaded, ErrUnknownStream, ErrTooLong or ErrTokenExpired, if that is the broker's reason.
 func (e *BrokerError) Is(target error) bool { return hasReason(e.Message, target) }
 
 // CursorError reports that the broker cannot start a subscription at the requested offset.
@@ -177,6 +185,11 @@ func (e *ResetError) Error() string {
 		e.SubscriptionID, e.Scope, codeName(e.Code))
 }
 
+// Is matches ErrTokenExpired, if that is the broker's reason.
+func (e *ResetError) Is(target error) bool {
+	return e.Code == uint64(transport.CodeExpired) && fitsExpiry(target)
+}
+
 // codeName describes an application error code for use in error messages.
 func codeName(code uint64) string {
 	switch code {
@@ -194,6 +207,8 @@ func codeName(code uint64) string {
 		return "no answer"
 	case uint64(transport.CodeReplaced):
 		return "replaced"
+	case uint64(transport.CodeExpired):
+		return wire.MessageExpired
 	}
 	return fmt.Sprintf("code %d", code)
 }

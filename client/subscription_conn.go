@@ -149,6 +149,9 @@ func (e *eventConn) lockControl(ctx context.Context) error {
 	case <-e.quicConn.Context().Done():
 		return &lostError{cause: context.Cause(e.quicConn.Context())}
 	}
+	if e.control != nil && e.control.expired() {
+		e.discardControl()
+	}
 	if e.control != nil {
 		return nil
 	}

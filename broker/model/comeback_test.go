@@ -42,6 +42,7 @@ const (
 	backWithin         = 2 * time.Second
 	caughtUpWithin     = 5 * time.Second // QUIC sends slowly for a while after it has taken a freeze for a round trip
 	defaultIdleTimeout = 30 * time.Second
+	outlastsOutages    = 90 * time.Second // as the life of a token, of which half is left at a renewal
 	publishEvery       = 100 * time.Millisecond
 	publishingClient   = "publishes"
 )
@@ -120,7 +121,7 @@ func playComeback(t *testing.T, r *rand.Rand, plan []setback) *comeback {
 		PubIngressWait: true, PubQueueDepth: 1, AckOnCommit: pick(r, false, true), AckWait: time.Hour,
 		LogCapacity: 100, // about 3 s of messages
 	})}
-	c.idleTimeout = defaultIdleTimeout
+	c.idleTimeout, c.tokenLife = defaultIdleTimeout, outlastsOutages
 	c.start()
 
 	var reading, publishing sync.WaitGroup

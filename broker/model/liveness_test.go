@@ -197,7 +197,7 @@ func (b *broadcast) connect(owner string, reconnects bool) *client.Client {
 			if b.stale.Load() {
 				return "stale", nil
 			}
-			return shortToken(orders.Tenant)
+			return token(orders.Tenant, outlastsOutages)
 		}}
 	c.Transport.Monitor = b.monitor
 	if reconnects {

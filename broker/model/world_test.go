@@ -47,6 +47,7 @@ type world struct {
 	router               router
 	net                  simnet.Simnet
 	idleTimeout          time.Duration
+	tokenLife            time.Duration
 	streamWindow         int64
 	connWindow           int64
 	path                 *path // nil for the plain network
@@ -61,7 +62,7 @@ type world struct {
 }
 
 func newWorld(t *testing.T, config broker.Config) *world {
-	w := &world{t: t, config: config, idleTimeout: idleTimeout, streamWindow: 16 << 10, connWindow: 256 << 10, served: make(chan error, 1)}
+	w := &world{t: t, config: config, idleTimeout: idleTimeout, tokenLife: 2 * time.Second, streamWindow: 16 << 10, connWindow: 256 << 10, served: make(chan error, 1)}
 	w.net.Router = &w.router
 	t.Cleanup(func() { w.net.Close() })
 	cert, key, err := endpoint.DevelopmentCertificate(time.Now())
@@ -96,10 +97,7 @@ func (w *world) transport(addr func() *net.UDPAddr) endpoint.Config {
 		}}
 }
 
-// shortToken returns a token that the broker accepts for two seconds.
-func shortToken(tenant string) (string, error) { return token(tenant, 2*time.Second) }
-
-// token returns one that the broker accepts for so long.
+// token returns a token that the broker accepts for so long.
 func token(tenant string, validFor time.Duration) (string, error) {
 	const brokersLeeway = time.Minute
 	perms := []string{broker.ActionPublish.Permission("*"), broker.ActionSubscribe.Permission("*"), broker.ActionCacheRead.Permission("*")}
@@ -108,7 +106,7 @@ func token(tenant string, validFor time.Duration) (string, error) {
 
 func (w *world) dial(ctx context.Context, c client.Config) (*client.Client, error) {
 	c.Addr, c.TLS, c.Tenant = brokerAddr.String(), w.clientTLS, cmp.Or(c.Tenant, orders.Tenant)
-	c.TokenFunc = func(context.Context) (string, error) { return shortToken(c.Tenant) }
+	c.TokenFunc = func(context.Context) (string, error) { return token(c.Tenant, w.tokenLife) }
 	c.PublishConnPool, c.PublishStreamsPerConn, c.EventConnPool = max(1, c.PublishConnPool), 1, max(1, c.EventConnPool)
 	c.Logger = slog.New(slog.DiscardHandler)
 	owner := c.Transport.Role

@@ -63,6 +63,7 @@ const (
 	CodeNoProgress = transport.CodeNoProgress // full-size packets do not reach the peer
 	CodeSilent     = transport.CodeSilent     // the peer has not answered in time, which may be the fault of the network
 	CodeReplaced   = transport.CodeReplaced   // another connection has taken over
+	CodeExpired    = transport.CodeExpired    // the token of the stream has expired
 )
 
 // Errors that tell apart the causes of client.ErrUnreachable. Test for them with errors.Is.

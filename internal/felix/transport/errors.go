@@ -24,6 +24,7 @@ const (
 	CodeNoProgress ApplicationErrorCode = 5 // full-size packets do not reach the peer; see IsNoProgress
 	CodeSilent     ApplicationErrorCode = 6 // the peer has not answered in time, which may be the fault of the network
 	CodeReplaced   ApplicationErrorCode = 7 // another connection has taken over
+	CodeExpired    ApplicationErrorCode = 8 // the token of the stream has expired
 )
 
 // Errors that Dial may wrap. Test for them with errors.Is.

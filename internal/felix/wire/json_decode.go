@@ -305,6 +305,7 @@ const (
 	fieldBytes
 	fieldResumed
 	fieldHandover
+	fieldExpiresMs
 
 	fieldCount // the number of fields above
 )
@@ -365,6 +366,7 @@ var fieldNames = [fieldCount]string{
 	fieldBytes:          "bytes",
 	fieldResumed:        "resumed",
 	fieldHandover:       "handover",
+	fieldExpiresMs:      "expires_ms",
 }
 
 // fieldByName is the inverse of fieldNames.

@@ -77,7 +77,13 @@ type AuthOK struct {
 	Life string
 	// Stopping says that the broker has begun to stop. It serves the stream only to let the client go on with what it had.
 	Stopping bool
+	// ExpiresMs answers Auth.Notices, unless the token never expires. After so long, the broker ends the stream and its
+	// subscriptions, if no other stream of the connection has shown a token of the tenant that lasts longer.
+	ExpiresMs uint64
 }
+
+// MessageExpired is the Error with which the broker ends a stream whose token has expired.
+const MessageExpired = "the token has expired"
 
 // Type returns "auth_ok".
 func (AuthOK) Type() string { return typeAuthOK }
@@ -86,6 +92,7 @@ func (m AuthOK) appendFields(dst []byte) []byte {
 	dst = m.Join.appendFields(appendUintField(dst, fieldServerFlags, uint64(m.ServerFlags)))
 	dst = appendOptBoolField(dst, fieldChecksStreams, m.ChecksStreams)
 	dst = appendOptBoolField(dst, fieldHeartbeats, m.Heartbeats)
+	dst = appendOptCountField(dst, fieldExpiresMs, m.ExpiresMs)
 	return appendOptBoolField(appendOptTextField(dst, fieldLife, m.Life), fieldStopping, m.Stopping)
 }
 
@@ -97,5 +104,6 @@ func parseAuthOK(d *decoder) AuthOK {
 		Heartbeats:    d.optBool(fieldHeartbeats),
 		Life:          d.optText(fieldLife),
 		Stopping:      d.optBool(fieldStopping),
+		ExpiresMs:     d.optCount(fieldExpiresMs),
 	}
 }

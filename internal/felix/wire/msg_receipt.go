@@ -8,7 +8,7 @@ const (
 )
 
 // PublishReceipt counts all publishes without acks that the broker has read from one QUIC stream. It is the last
-// reply of a broker that stops. It extends version 1 of the protocol, so a broker sends it only on a stream
+// reply of a broker that stops, and precedes MessageExpired. It extends version 1 of the protocol, so a broker sends it only on a stream
 // with Auth.Notices, and only if there were such publishes.
 //
 // If the broker has granted Auth.Resumes to a stream with a Series, it sends a receipt whenever it has read such publishes, even

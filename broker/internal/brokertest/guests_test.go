@@ -128,7 +128,7 @@ func TestConnectionsMustAuthenticate(t *testing.T) {
 			if took := time.Since(began); took < tt.from || took > tt.to {
 				t.Errorf("closed after %v, want %v to %v", took, tt.from, tt.to)
 			}
-			pass(time.Hour)
+			pass(time.Hour / 2) // its token lasts for an hour
 			s.PublishAcked(1, Demo, "x")
 			s.Want(wire.PublishAck{RequestID: 1, OK: true})
 		})

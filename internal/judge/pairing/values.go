@@ -48,7 +48,10 @@ func Judged(pairs []*Pair, m runrecord.Metric) Values {
 		return soak(pairs, m)
 	}
 	figure := m.Judged
-	if ClientDelaysIn(pairs, m).Found() {
+	switch {
+	case LeavesFilesOut(pairs, m):
+		figure = runrecord.PeakDataBytes.Value
+	case ClientDelaysIn(pairs, m).Found():
 		figure = m.Value
 	}
 	v := Values{Inverted: m.HigherIsBetter()}

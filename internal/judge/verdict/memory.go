@@ -9,8 +9,8 @@ import (
 	"felix/internal/record/runrecord"
 )
 
-// RSSFloorBytes is the least difference in peak RSS that counts, in a verdict and in its explanation. Most of a small server's RSS
-// is its program, and the pages that the kernel maps of that can differ by 4 MB between equal builds for a whole session.
+// RSSFloorBytes is the least difference that counts in a peak RSS which includes the pages of files, as a server's own report does.
+// Those pages can differ by 4 MB between equal builds for a whole session.
 const RSSFloorBytes = 5e6
 
 func isMemory(m runrecord.Metric) bool { return m.Info().Kind == runrecord.MemoryMetric }

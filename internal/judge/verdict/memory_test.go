@@ -109,3 +109,36 @@ func TestFloorOfRSS(t *testing.T) {
 		}
 	}
 }
+
+// The pages of files depend on how a program was built or copied, and once made one of two equal builds 9 % larger.
+func TestPagesOfFilesAreNotJudged(t *testing.T) {
+	type memory struct{ data, files int64 }
+	for _, tt := range []struct {
+		name       string
+		base, head memory
+		want       verdict.Outcome
+	}{
+		{"more of the program is mapped", memory{10e6, 10e6}, memory{10e6, 18e6}, verdict.Pass},
+		{"a leak of 4 MB beside a large program", memory{10e6, 32e6}, memory{14e6, 32e6}, verdict.Fail},
+		{"a leak behind fewer pages of the program", memory{10e6, 16e6}, memory{16e6, 10e6}, verdict.Fail},
+		{"a growth within the margin", memory{10e6, 32e6}, memory{11e6, 32e6}, verdict.Pass},
+	} {
+		for _, scouted := range []bool{false, true} {
+			spec := builtInSpec(t)
+			cases := quiet(ratios{}).Cases
+			if scouted {
+				cases = append(cases, addScouts(&spec, 1).Cases...)
+			}
+			for _, p := range cases[len(cases)-1].Pairs {
+				for r, m := range map[*runrecord.Record]memory{p.Base: tt.base, p.Head: tt.head} {
+					r.Processes[0].MaxRSSBytes, r.Processes[0].FileRSSBytes = new(m.data+m.files), &m.files
+				}
+			}
+			spec.Guards = nil
+			v, _ := drive(t, spec, cases)
+			if diff := cmp.Diff(tt.want, v.Outcome); diff != "" {
+				t.Errorf("%s, scouted %t: %s%q", tt.name, scouted, diff, v.Reasons)
+			}
+		}
+	}
+}

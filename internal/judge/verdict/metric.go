@@ -22,6 +22,8 @@ type MetricResult struct {
 
 	SD       Number `json:"sd"`                 // standard deviation of log(head/base) over the pairs
 	Reported bool   `json:"reported,omitempty"` // the servers of both sides have told the figure themselves
+	// WithoutFiles says that the metric is the peak RSS, and that the figures leave out the pages of files.
+	WithoutFiles bool `json:"without_files,omitempty"`
 
 	// Denominator is set in a long case, whose figures can be 0. The change and the margins are then shares of it, and not of base.
 	Denominator float64 `json:"yardstick,omitempty"`

@@ -107,6 +107,7 @@ func (s *Spec) mayBeMissing(caseName string, m runrecord.Metric) bool {
 func (s *Spec) testMetric(e *examinedCase, pv *pairedValues) MetricResult {
 	r := pv.untestedResult()
 	r.Reported = slices.ContainsFunc(e.validPairs, func(p *pairing.Pair) bool { return pv.metric.Reported(p.Base) && pv.metric.Reported(p.Head) })
+	r.WithoutFiles = pairing.LeavesFilesOut(e.validPairs, pv.metric)
 	changes, guard := pv.Changes(), !e.isScout && s.isGuard(pv.key, pv.metric.Plain())
 	r.Watched = !slices.Contains(e.gated, pv.metric)
 	r.Scouted = r.Watched || e.scouted || s.Scouting && (guard || pv.metric != pv.metric.Plain())
@@ -121,7 +122,7 @@ func (s *Spec) testMetric(e *examinedCase, pv *pairedValues) MetricResult {
 	if r.Watched {
 		margin = Margin{Fail: max(margin.Fail, watchedMargin.Fail), Pass: max(margin.Pass, watchedMargin.Pass)}
 		margin = margin.aboveFloor(pv.metric.Info().Floor, min(r.Base, r.Head))
-	} else if pv.metric == runrecord.PeakRSSBytes && r.Pairs > 0 {
+	} else if pv.metric == runrecord.PeakRSSBytes && !r.WithoutFiles && r.Pairs > 0 {
 		margin = margin.aboveFloor(RSSFloorBytes, r.Base)
 	}
 	test := func(margin Margin) {

@@ -37,6 +37,9 @@ func Scope(t gate.TwoArms) []display.Remark {
 			listRemark("proved", phrase.Count(len(phrase.Distinct(cases)), "case")+onCPUs(v.ServerCPUs)+": ", v.Covered, true),
 			listRemark("changes", "", worstChanges(proved), !briefOf(t).whole))
 	}
+	if slices.ContainsFunc(v.Metrics, func(m verdict.MetricResult) bool { return m.WithoutFiles && m.Outcome == verdict.Fail }) {
+		remarks = append(remarks, display.Remark{Label: "RSS", Text: "without the pages of files, such as the program"})
+	}
 	return slices.Concat(remarks, listRemark("guards", "pass if less than doubled: ", guards, passed), scoutRemarks(v, phrase.Distinct(watched)),
 		listRemark("reported", "by the servers themselves: ", reported(v), true), listRemark("not judged", "most pairs lack ", unwatched(v), passed))
 }

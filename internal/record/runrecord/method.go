@@ -36,9 +36,11 @@ const (
 	// MethodShortRuns also ends floods and closed loops sooner. Their peaks of memory and their queues have less time to grow, and
 	// allocations that are made once weigh more.
 	MethodShortRuns
+	// MethodLeadUntilDrop also lets the lead outgrow the assumed queues of a running Felix until a message is missing.
+	MethodLeadUntilDrop
 
 	// CurrentMethod is that of this code.
-	CurrentMethod = MethodShortRuns
+	CurrentMethod = MethodLeadUntilDrop
 )
 
 // AwakeByLoops is the value of Host.AwakeBy if busy loops ran.
@@ -61,6 +63,7 @@ type Measuring struct {
 	ManyClients  bool // the case is one that MethodFairTurns has changed
 	ShortFlood   bool // it is a flood that MethodShortRuns has shortened
 	ShortLoop    bool // it is a closed loop whose measurement or warm-up MethodShortRuns has shortened by much
+	AssumedLead  bool // the lead was bound by queues that the bench had to assume
 
 	ServerCPU, ServerMemory Origin
 }
@@ -87,6 +90,7 @@ func (how *Measuring) Add(r *Record) {
 	how.OtherClients = how.OtherClients || r.hadOtherClients()
 	how.LooseThreads = how.LooseThreads || r.hadLooseThreads()
 	how.ManyClients = how.ManyClients || r.hadManyClients()
+	how.AssumedLead = how.AssumedLead || optional.OrZero(r.Rates.Lead).MostAssumed
 	how.addLength(&r.Case)
 	if slices.ContainsFunc(r.Processes, func(p Process) bool { return p.GOMAXPROCS != nil }) && workload.StartsServer(&r.Case.Case) {
 		how.addServer(r)
@@ -180,7 +184,7 @@ func (how Measuring) Distortion(m Metric) Distortion {
 		return DistortedByThreads
 	case how.Method < MethodEqualServers && how.OtherStart:
 		return DistortedByStart
-	case how.Method < MethodShippedClients && how.OtherClients:
+	case how.Method < MethodShippedClients && how.OtherClients, how.Method < MethodLeadUntilDrop && how.AssumedLead:
 		return DistortedByClients
 	case how.Method < MethodFixedThreads && how.LooseThreads:
 		return DistortedByLooseThreads

@@ -131,7 +131,7 @@ func (s *summary) deliveredAndDropped() {
 // each place that dropped any. The numbers in brackets refer to the table of checkpoints.
 func dropsByPlace(r *runrecord.Record) (total int64, texts []string) {
 	c, queue := &r.Counts, "at the subscriber queue (5)"
-	if r.Case.System != workload.SystemFelix {
+	if r.Case.System != workload.SystemFelix || r.Case.Topology == workload.TopologyExternal && c.Dropped.Writer == nil { // no admin page
 		queue = "by the server"
 	}
 	places := []namedCount{

@@ -18,6 +18,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/broker/service"
 	"felix/internal/cli"
 	"felix/internal/felix/settings"
@@ -25,6 +27,7 @@ import (
 	"felix/internal/felix/wire"
 	"felix/internal/machine/host"
 	"felix/internal/plan/workload"
+	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	table "felix/internal/testkit/faults"
@@ -58,14 +61,14 @@ func newBrokerIdentity(t *testing.T) *brokerIdentity {
 func startBroker(t *testing.T) *runningBroker { return newBrokerIdentity(t).start(t) }
 
 // start runs a broker that drops nothing. Otherwise it would drop messages on a busy machine, where its writers may
-// wait for a processor.
-func (id *brokerIdentity) start(t *testing.T) *runningBroker {
+// wait for a processor. sets change its settings further.
+func (id *brokerIdentity) start(t *testing.T, sets ...string) *runningBroker {
 	t.Helper()
 	var b settings.Broker
-	resolved, err := settings.LoadAll(settings.Layers{Sets: []string{
+	resolved, err := settings.LoadAll(settings.Layers{Sets: append([]string{
 		"quic_bind=127.0.0.1:0", "metrics_bind=127.0.0.1:0", "streams=" + id.scope.String(),
 		"subscriber_queue_policy=block", "subscriber_lane_queue_policy=block", "pub_ingress_wait=true",
-	}}, &b)
+	}, sets...)}, &b)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -127,6 +130,44 @@ func TestExternalBroker(t *testing.T) {
 	mustBeValid(t, r)
 	if r.Flow.Sent != nil || r.Counts.Dropped.Subscriber != nil {
 		t.Errorf("flow %+v, dropped %+v without an admin page", r.Flow, r.Counts.Dropped)
+	}
+}
+
+// Without an admin page the lead once kept to the 12 KiB that a dropping broker is sure to hold, and so set the rate of any broker.
+func TestLeadGrowsUntilADrop(t *testing.T) {
+	racetest.Slow(t)
+	if apart(t) {
+		return
+	}
+	type outcome struct{ Dropped, Bounded bool }
+	for name, tt := range map[string]struct {
+		sets []string
+		want outcome
+	}{
+		"lossless": {nil, outcome{}},
+		"dropping": {[]string{
+			"pub_ingress_wait=false", "pub_queue_depth=1", "subscriber_queue_policy=drop_new", "subscriber_queue_capacity=1",
+			"subscriber_lane_queue_policy=drop_new", "subscriber_lane_queue_depth=1",
+		}, outcome{Dropped: true, Bounded: true}},
+	} {
+		x := newBrokerIdentity(t).start(t, tt.sets...)
+		x.Admin = nil
+		s := externalSpec(x, workload.Case{Payload: 256, Fanout: 2, Publishers: 8, Load: workload.LoadSaturate, Acks: workload.AcksNone})
+		s.Sizes.Total, s.Sizes.Warmup = 100_000, 100_000
+		r := run(t, t.Context(), s)
+		lead, lost := r.Rates.Lead, r.Counts.Lost+optional.OrZero(r.Anomalies.Warmup.Lost)
+		if diff := cmp.Diff(tt.want, outcome{Dropped: lost > 0, Bounded: lead.MostBytes > 0}); diff != "" {
+			t.Errorf("%s: %s", name, diff)
+		}
+		const assumed = 12 << 10
+		if grown := lead.MeanBytes > assumed; grown == tt.want.Bounded {
+			t.Errorf("%s: a mean lead of %d bytes", name, lead.MeanBytes)
+		}
+		for _, f := range r.Findings {
+			if f.Code == finding.CodeUnaccounted || f.Code == finding.CodeLost || f.Code == finding.CodeStoppedWaiting {
+				t.Errorf("%s: %s", name, f.Text)
+			}
+		}
 	}
 }
 

@@ -75,8 +75,8 @@ func (l *load) askForDrops() *role.ServerCounts {
 	switch {
 	case err != nil:
 		return nil
-	case counters == nil && l.plan.Traits.DropsAsTotal:
-		return &role.ServerCounts{} // the drops of the client library may explain everything
+	case counters == nil && (l.plan.Traits.DropsAsTotal || l.plan.Description.MaxBacklog.UntilDrop):
+		return &role.ServerCounts{} // the drops that the client library knows of may explain everything
 	}
 	return counters
 }

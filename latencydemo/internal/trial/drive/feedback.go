@@ -24,6 +24,9 @@ type feedback struct {
 	urgentBytes int64
 	pause       time.Duration // between two reports that are not urgent
 
+	untilDrop bool        // see runplan.SafeBacklog.UntilDrop; no report is urgent before a gap
+	gap       atomic.Bool // with untilDrop, a subscriber has missed a message
+
 	counting bool // whether received is kept
 	received atomic.Int64
 
@@ -133,7 +136,7 @@ func (c *cursor) advance(payloads [][]byte) {
 		changed.Store(true)
 		signal(c.moved)
 	}
-	if c.unhurried >= c.urgentBytes {
+	if c.unhurried >= c.urgentBytes && (!c.untilDrop || c.gap.Load()) {
 		c.unhurried = 0
 		signal(c.urgent)
 	}
@@ -150,11 +153,11 @@ func (c *cursor) store(last stamped.Stamp, run uint64) {
 	}
 	old := position(c.positions[slot].Load())
 	next := positionAt(last.Phase, last.Seq+1)
-	if c.byCount {
-		next = positionAt(last.Phase, run)
-		if old.phase() == last.Phase {
-			next = old + position(run)
-		}
+	counted := max(old, positionAt(last.Phase, 0)) + position(run)
+	if c.byCount && old.phase() <= last.Phase {
+		next = counted
+	} else if c.untilDrop && next > counted {
+		c.gap.Store(true)
 	}
 	if next > old {
 		c.positions[slot].Store(uint64(next))
@@ -203,7 +206,9 @@ func (f *feedback) appendChanges(changes []role.Position) []role.Position {
 		for slot, lane := range s.lanes {
 			if slowest := s.slowest(slot); slowest > s.reported[slot] {
 				s.reported[slot] = slowest
-				changes = append(changes, role.Position{Lane: lane, Phase: slowest.phase(), Messages: slowest.messages(), Received: f.received.Load()})
+				changes = append(changes, role.Position{
+					Lane: lane, Phase: slowest.phase(), Messages: slowest.messages(), Received: f.received.Load(), Gap: f.gap.Load(),
+				})
 			}
 		}
 	}

@@ -31,8 +31,10 @@ type lead struct {
 
 	mu         sync.Mutex
 	limit      leadLimit
-	searcher   *leadSearch // nil if the limit is fixed, or must follow its formula alone
-	forWork    int64       // see leadForWork
+	searcher   *leadSearch         // nil if the limit is fixed, or must follow its formula alone
+	forWork    int64               // see leadForWork
+	afterDrop  runplan.SafeBacklog // the limits that a missing message brings on; zero if there are none
+	dropped    bool                // they apply
 	gate       leadGate
 	phase      stamped.Phase
 	publishers int
@@ -121,7 +123,11 @@ const (
 
 // newLead returns the lead of c. safe bounds an automatic limit.
 func newLead(c *workload.Case, safe runplan.SafeBacklog, patience time.Duration, now func() int64) *lead {
-	l := &lead{now: now, patience: patience, limit: newLeadLimit(c, safe.Total(c.AllStreams())), streams: newStreamLeads(c, safe)}
+	first := safe.AtFirst()
+	l := &lead{now: now, patience: patience, limit: newLeadLimit(c, first.Total(c.AllStreams())), streams: newStreamLeads(c, first)}
+	if safe.UntilDrop {
+		l.afterDrop = safe
+	}
 	if c.Lead == 0 {
 		l.searcher, l.forWork = &leadSearch{}, leadForWork(c)
 	}
@@ -304,11 +310,23 @@ func (l *lead) pass(positions []role.Position) {
 	defer l.mu.Unlock()
 	now := l.now()
 	for _, p := range positions {
+		if p.Gap && !l.dropped && l.afterDrop.UntilDrop {
+			l.keepSafe()
+		}
 		if p.Phase == l.phase && p.Lane >= 0 && p.Lane < len(l.lanes) {
 			l.advance(&l.lanes[p.Lane], p.Messages, now)
 		}
 	}
 	l.admitWaiting()
+}
+
+// keepSafe brings the limits down to those of a server that has proved to drop messages.
+func (l *lead) keepSafe() {
+	l.dropped = true
+	l.limit.lowerTo(l.afterDrop.Total(len(l.streams.all)))
+	if len(l.streams.all) > 1 {
+		l.streams.most = l.afterDrop.PerStream
+	}
 }
 
 // advance releases the messages of ln up to number to.
@@ -459,7 +477,12 @@ func (l *lead) result() *runrecord.Lead {
 	// while the queues are empty, if a larger one has raised the rate, or if the path waits for more.
 	const minWaitShare = 0.25
 	bound := l.searcher != nil && float64(max(l.searcher.boundNs, l.searcher.heldNs)) > minWaitShare*phaseNs
+	var most int64
+	if l.dropped {
+		most = l.afterDrop.Total(len(l.streams.all))
+	}
 	return &runrecord.Lead{
+		MostBytes:   most,
 		MeanBytes:   int64(n.limitSum / float64(n.batches)),
 		PeakBytes:   n.peak,
 		RoundTripNs: int64(l.limit.roundTrip),

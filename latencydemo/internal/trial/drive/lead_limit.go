@@ -69,6 +69,12 @@ func (l *leadLimit) restartAt(bytes int64) {
 	l.setFloor(0)
 }
 
+// lowerTo keeps the limit at or below most from now on.
+func (l *leadLimit) lowerTo(most int64) {
+	l.least, l.most = min(l.least, most), min(l.most, most)
+	l.setFloor(min(l.floor, l.most))
+}
+
 // observe updates the limit with a batch that was reported at the time now, delay after its publish. In that time the
 // subscribers have passed bytes in all. A rate over so long a time cannot be inflated by reports that come in a bunch.
 func (l *leadLimit) observe(now int64, delay time.Duration, bytes int64) {

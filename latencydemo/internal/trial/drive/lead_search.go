@@ -89,7 +89,7 @@ func (s *leadSearch) endRound(l *leadLimit, tookNs int64) {
 	case s.trying:
 		// After a climb, the last step stays as a margin, like the factor 2 of the round trip. One gain may be luck.
 		if s.gains < 2 {
-			l.setFloor(s.oldFloor)
+			l.setFloor(min(s.oldFloor, l.most))
 		}
 		s.trying, s.doubts, s.gains, s.doubtNs = false, 0, 0, 0
 		s.failures++

@@ -90,12 +90,13 @@ func OpenSubscribers(
 	watched.Settled = func(d runrecord.SubscriptionDelay) { s.delay = d }
 	fillers := Fillers(p)
 	watched.Intact = func(payload []byte) bool { return measure.AnyAccepts(fillers, payload) }
+	watched.DropNotices = p.Sizes.MaxBacklog.UntilDrop
 	if s.system, err = s.hooks.dial(&watched); err != nil {
 		return nil, err
 	}
 	if led := p.Led(); led != nil {
 		s.feedback = newFeedback(led, p.Sizes.MaxBacklog.Total(led.AllStreams()), tag)
-		s.feedback.form = p.Form
+		s.feedback.form, s.feedback.untilDrop = p.Form, p.Sizes.MaxBacklog.UntilDrop
 		if p.Case.Interleaved() || p.Promise().Order != runrecord.OrderPerPublisher {
 			s.feedback.byCount = p.SkippedWillArrive()
 		}

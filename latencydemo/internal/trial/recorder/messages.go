@@ -227,7 +227,7 @@ func (j *job) reportedDrops(receivers []role.ReceiverResult) measure.Reported {
 	seenByBroker, atEnd, atMark := j.seenByBroker(), j.Results.Counters.Index(), j.WarmupCounters.Index()
 	for _, r := range receivers {
 		drops := runrecord.Dropped{Client: new(int64(r.Counts.Dropped))}
-		if j.ReadSystem().Traits().ServerDrops {
+		if j.ReadSystem().Traits().ServerDrops || j.Description.MaxBacklog.UntilDrop {
 			drops.Subscriber, drops.Client = drops.Client, new(int64(0))
 		}
 		remote := cmp.Or(seenByBroker[r.LocalAddr], r.LocalAddr)

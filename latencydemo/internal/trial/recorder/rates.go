@@ -104,8 +104,8 @@ func (j *job) lead() *runrecord.Lead {
 	if seen == nil {
 		return nil
 	}
-	lead, most := *seen, j.Description.MaxBacklog
-	lead.MostBytes, lead.MostAssumed, lead.Limited = most.Total(j.Case.AllStreams()), most.Assumed, false
+	lead, most := *seen, j.Description.MaxBacklog.AtFirst()
+	lead.MostBytes, lead.MostAssumed, lead.Limited = max(lead.MostBytes, most.Total(j.Case.AllStreams())), most.Assumed, false
 	return &lead
 }
 

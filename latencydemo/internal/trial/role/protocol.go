@@ -108,6 +108,8 @@ type Access struct {
 	Tag *uint32 `json:"tag,omitempty"`
 	// Intact reports whether a message of the load has the content that it was given. It is nil before the load.
 	Intact func(payload []byte) bool `json:"-"`
+	// DropNotices makes a subscription count as dropped what the server tells it of. See runplan.SafeBacklog.UntilDrop.
+	DropNotices bool `json:"-"`
 
 	Guard *harm.Guard `json:"-"` // of the runner; nil in other processes, and if there is nothing to guard
 	// LoadLogins becomes Logins for the publishers and subscribers in the runner's process. It is nil in other processes.
@@ -219,6 +221,8 @@ type Position struct {
 	Messages uint64        `json:"n"` // of that phase, received or skipped
 	// Received counts the deliveries of all lanes and phases. It is 0 without Access.ReportDeliveries.
 	Received int64 `json:"r,omitempty"`
+	// Gap says that some subscriber has missed a message. It is set only with runplan.SafeBacklog.UntilDrop.
+	Gap bool `json:"gap,omitempty"`
 	// Lone marks the report for which the publisher of a lone message waits. It comes by itself, and has no Received.
 	Lone bool `json:"lone,omitempty"`
 }

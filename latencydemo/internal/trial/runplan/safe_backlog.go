@@ -11,6 +11,17 @@ type SafeBacklog struct {
 	PerStream int64
 	Shared    int64 // of all streams together
 	Assumed   bool  // the server has not told its settings, so these are the limits of its defaults
+	// UntilDrop says that the lead keeps to these assumed limits only once a message is missing. The server tells each subscriber
+	// how many it has dropped, and those are no fault, because the bench has risked them.
+	UntilDrop bool
+}
+
+// AtFirst returns the limits that hold as long as no message is missing.
+func (b SafeBacklog) AtFirst() SafeBacklog {
+	if b.UntilDrop {
+		return SafeBacklog{}
+	}
+	return b
 }
 
 // Total returns what can wait if it is spread evenly over so many streams.

@@ -66,7 +66,7 @@ func (j *judgement) explainCut(r *runrecord.Record, f *finding.Finding) {
 // backlogWasSafe reports whether no subscriber can have reached a limit of the server on its backlog. The peak also has what was
 // published after a cut, but the automatic lead of a saturating load keeps within those limits by itself.
 func (j *judgement) backlogWasSafe(r *runrecord.Record) bool {
-	c, safe := &j.Case, j.Description.MaxBacklog.Least()
+	c, safe := &j.Case, j.Description.MaxBacklog.AtFirst().Least()
 	byLead := c.Load == workload.LoadSaturate && c.Lead == 0 && len(c.Slow)+len(c.Stall) == 0
 	return safe > 0 && (byLead || j.ReachedMeasuring() && r.Rates.PeakBacklogBytes*int64(max(1, c.Streams)) <= safe)
 }

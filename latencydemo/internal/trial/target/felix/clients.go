@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -162,6 +163,7 @@ type felixSubscribers struct {
 	clients  []*client.Client // one per tenant
 	scopes   []wire.Scope     // indexed by stream
 	tenantOf func(stream int) int
+	notices  bool // see role.Access.DropNotices
 }
 
 // Subscribers dials the broker. It does not subscribe yet.
@@ -172,29 +174,38 @@ func (t Target) Subscribers(
 	if err != nil {
 		return nil, err
 	}
-	return felixSubscribers{clients: clients, scopes: a.Scopes, tenantOf: t.Case.TenantOfStream}, nil
+	return felixSubscribers{clients: clients, scopes: a.Scopes, tenantOf: t.Case.TenantOfStream, notices: a.DropNotices}, nil
 }
 
 // Subscribe subscribes to a stream through the client of the stream's tenant.
 func (f felixSubscribers) Subscribe(ctx context.Context, stream, _ int) (driver.Subscription, error) {
 	c := f.clients[f.tenantOf(stream)]
-	s, err := c.Subscribe(ctx, f.scopes[stream], client.SubscribeOptions{})
+	s, err := c.Subscribe(ctx, f.scopes[stream], client.SubscribeOptions{Notices: f.notices})
 	if err != nil {
 		return nil, loginError(err)
 	}
-	return felixSubscription{s}, nil
+	if f.notices {
+		return felixSubscription{s, new(atomic.Uint64)}, nil
+	}
+	return felixSubscription{Subscription: s}, nil
 }
 
 func (f felixSubscribers) Close(ctx context.Context) error { return closeTogether(ctx, f.clients) }
 
 // felixSubscription implements driver.Subscription.
-type felixSubscription struct{ *client.Subscription }
+type felixSubscription struct {
+	*client.Subscription
+	missed *atomic.Uint64 // the broker's drops, or nil if its counters tell them
+}
 
 // Run passes each batch of messages to deliver until reading fails. It always returns an error: a
 // trial does not expect the broker to end a subscription.
 func (f felixSubscription) Run(ctx context.Context, deliver func([][]byte)) error {
 	for {
 		events, err := f.Next(ctx)
+		if f.missed != nil && events.Missed > 0 {
+			f.missed.Add(events.Missed)
+		}
 		if errors.Is(err, io.EOF) {
 			return errors.New("the broker finished the event stream")
 		}
@@ -208,15 +219,22 @@ func (f felixSubscription) Run(ctx context.Context, deliver func([][]byte)) erro
 		for i := 0; events.Misaddressed && i < len(events.Payloads); i++ {
 			events.Payloads[i] = driver.Misaddressed()
 		}
-		deliver(events.Payloads)
+		if f.missed == nil || len(events.Payloads) > 0 {
+			deliver(events.Payloads)
+		}
 	}
 }
 
-func (f felixSubscription) Dropped() uint64 { return f.Stats().DroppedMsgs }
+func (f felixSubscription) Dropped() uint64 {
+	if f.missed != nil {
+		return f.missed.Load()
+	}
+	return f.Stats().DroppedMsgs
+}
 
 func (f felixSubscription) Counts() role.SubscriptionCounts {
 	s := f.Stats()
-	return role.SubscriptionCounts{Dropped: s.DroppedMsgs, QueueHighWater: s.QueueHighWater, Wakeups: s.Wakeups}
+	return role.SubscriptionCounts{Dropped: f.Dropped(), QueueHighWater: s.QueueHighWater, Wakeups: s.Wakeups}
 }
 
 // dialAll connects one client per tenant to the broker. role is "publisher" or "subscriber".

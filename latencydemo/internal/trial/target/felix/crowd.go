@@ -67,7 +67,7 @@ func (c *felixCrowd) join(ctx context.Context, scope wire.Scope) (driver.Guest, 
 	if err != nil {
 		return nil, errors.Join(err, conn.Close(ctx))
 	}
-	return felixGuest{felixSubscription{s}, conn}, nil
+	return felixGuest{felixSubscription{Subscription: s}, conn}, nil
 }
 
 func (c *felixCrowd) Close(ctx context.Context) error {

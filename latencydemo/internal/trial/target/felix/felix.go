@@ -79,7 +79,16 @@ func (t Target) setDrops(broker dropSettings) {
 	mayDrop := func(policy *string) bool { return policy == nil || *policy != "block" }
 	t.Description.MaxBacklog = t.FelixMaxBacklog(
 		!optional.OrZero(broker.unackedWait), mayDrop(broker.queuePolicy), mayDrop(broker.writerPolicy))
-	t.Description.MaxBacklog.Assumed = broker == dropSettings{}
+	safe := &t.Description.MaxBacklog
+	safe.Assumed = broker == dropSettings{}
+	safe.UntilDrop = safe.Assumed && t.gapsAreDrops()
+}
+
+// gapsAreDrops reports whether the load has an automatic lead, and only a drop by the broker can keep a message from a subscriber.
+func (t Target) gapsAreDrops() bool {
+	c := &t.Case
+	plain := c.Fault == (workload.Fault{}) && !workload.Has(c, workload.PublishingSubscribers) && !c.Interleaved()
+	return plain && c.Load == workload.LoadSaturate && c.Lead == 0 && t.Lossless == runrecord.LosslessAlmost
 }
 
 // felixPromise returns the guarantees that Felix gives with the settings of the plan.

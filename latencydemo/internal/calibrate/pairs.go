@@ -119,6 +119,7 @@ func (t *turns) ofBench(ctx context.Context, pair *store.WitnessPair) error {
 		Args: []string{
 			"--broker", fmt.Sprintf("redis://127.0.0.1:%d", t.job.Port), "--rate", fmt.Sprint(rateOf(t.job)),
 			"--payload", strconv.Itoa(t.job.Payload), "--warmup", strconv.Itoa(t.job.Warmup), "--total", strconv.Itoa(t.job.Messages),
+			"--allow-unchecked", // the witness's server is our own, and tells nothing about itself
 		},
 		Env:     append(os.Environ(), lock.HeldEnv+"="+lock.Held),
 		Timeout: turnTimeout,

@@ -196,6 +196,7 @@ func runCase(stop cli.Stops, o *options.Options, stdout, stderr io.Writer) int {
 		return checkServer(stop, o, plan, stdout, stderr)
 	}
 
+	options.WarnOfUnbuiltChanges(stderr, &plan.Case)
 	options.AnnounceLength(stderr, o, plan)
 	if err := o.BuildServer(stop.Soft, stderr); err != nil { // after the restart, or it would run twice
 		return exit.Fail(stderr, err)

@@ -76,6 +76,9 @@ func Run(stop cli.Stops, args []string, stdout, stderr io.Writer) int {
 		s.options.PrintDryRun(stdout, first, workload.Case{})
 		return exit.Valid
 	}
+	if s.resumed == nil { // a session keeps its own program
+		options.WarnOfUnbuiltChanges(stderr, &first.Case)
+	}
 	if err := s.options.PrepareOutputs(); err != nil {
 		return exit.Fail(stderr, err)
 	}

@@ -37,6 +37,8 @@ type Curve struct {
 	N      int64   // number of messages
 	Steps  []Step  // in ascending order of both Quantile and Ns
 	MaxNs  float64 // latency of the slowest message; NaN if unknown
+
+	OfDeliveries bool // N counts a message once for each of several subscribers
 }
 
 // Step is one point of a curve: the fraction Quantile of all messages took at most Ns nanoseconds.
@@ -164,7 +166,8 @@ func curveSampleSize(curves []Curve) string {
 	if minTrials != maxTrials {
 		trials = fmt.Sprintf("%d to %s", minTrials, trials)
 	}
-	return fmt.Sprintf("n = messages of %s per curve", trials)
+	ofDeliveries := slices.ContainsFunc(curves, func(c Curve) bool { return c.OfDeliveries })
+	return fmt.Sprintf("n = %s of %s per curve", phrase.Either(ofDeliveries, "deliveries", "messages"), trials)
 }
 
 // newPlot returns the axes, the grid and the curves for a picture of the given width.
@@ -346,6 +349,7 @@ func (g *gallery) distribution(list []cell, varying []string, source string) {
 		if err != nil {
 			g.skip("distribution", err) // report it, and still draw the other curves
 		} else if curve != nil {
+			curve.OfDeliveries = c.Case.Fanout > 1
 			f.Curves = append(f.Curves, *curve)
 		}
 	}

@@ -45,7 +45,7 @@ func (s *Set) WriteHGRM(w io.Writer, cellIndex int) error {
 	if _, err := h.PercentilesPrint(b, linesPerHalving, nsPerUs); err != nil {
 		return err
 	}
-	fmt.Fprintf(b, "# values in us; %s of %d messages in %d valid trials\n", latencyName(c), merged.N, c.N)
+	fmt.Fprintf(b, "# values in us; %s of %s in %d valid trials\n", latencyName(c), c.Case.Counted(merged.N), c.N)
 	fmt.Fprintf(b, "# case %s\n# %s\n", s.uniqueNames()[cellIndex], sourceText(c))
 	return b.Flush()
 }

@@ -35,7 +35,7 @@ func (run *Run) addEpisodes(r *runrecord.Record, episodes []runrecord.Episode) {
 		part := Part{
 			Label: episodetext.When(e), Lines: []string{episodetext.Length(e) + ", " + withSymbols(episodetext.Explanation(e))}, Log: strings.Join(e.ServerLines, "\n"),
 		}
-		if text := episodetext.Messages(e); text != "" {
+		if text := episodetext.Messages(&r.Case, e); text != "" {
 			part.Lines = append(part.Lines, withSymbols(text))
 		}
 		if slices.ContainsFunc(worst, func(w runrecord.Episode) bool { return w.AtNs == e.AtNs }) {

@@ -74,12 +74,12 @@ func unfinishedText(r *runrecord.Record) string {
 func figuresSoFar(r *runrecord.Record) (figures []Figure) {
 	soFar := explain.SoFarOf(r)
 	if perSec, _ := r.CompletedRates(); perSec != nil && (soFar.Latency == nil || r.Case.MeasuresThroughput()) {
-		figures = append(figures, Figure{What: "rate so far", Value: phrase.Thousands(*perSec) + " msg/s", Interval: fmt.Sprintf("n=%d messages", soFar.Delivered)})
+		figures = append(figures, Figure{What: "rate so far", Value: phrase.Thousands(*perSec) + " msg/s", Interval: "n=" + r.Case.Counted(soFar.Delivered)})
 	}
 	if d := soFar.Latency; d != nil {
 		add := func(what string, ns *int64) {
 			if ns != nil && len(figures) < maxFigures {
-				figures = append(figures, Figure{What: what, Value: withSymbols(phrase.Duration(*ns)), Interval: fmt.Sprintf("n=%d messages", d.N)})
+				figures = append(figures, Figure{What: what, Value: withSymbols(phrase.Duration(*ns)), Interval: "n=" + r.Case.Counted(d.N)})
 			}
 		}
 		add("median "+explained.LatencyName(r)+" so far", d.P50Ns)

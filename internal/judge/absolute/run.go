@@ -178,11 +178,12 @@ func (l *Limit) Hold(trials []*runrecord.Record) (answer evidence.Outcome, shown
 	case slices.ContainsFunc(trials, l.Metric.NeverRecovered):
 		return evidence.Fail, "it had not recovered when the load ended"
 	case slices.ContainsFunc(values, math.IsNaN):
-		return evidence.CannotJudge, fmt.Sprintf("a run of %d messages has not measured the %s", samples/int64(len(trials)), l.Metric.Info().PlainName)
+		return evidence.CannotJudge, fmt.Sprintf("a run of %s has not measured the %s",
+			trials[0].Case.Counted(samples/int64(len(trials))), l.Metric.Info().PlainName)
 	}
 	median := stat.Median(values)
 	unit := phrase.UnitOf(l.Metric.Unit(), median)
-	shown = fmt.Sprintf("%s %s, n=%d messages", unit.Number(median), unit.Name, samples)
+	shown = fmt.Sprintf("%s %s, n=%s", unit.Number(median), unit.Name, trials[0].Case.Counted(samples))
 	if l.Metric == runrecord.RecoveryTime || l.Metric == runrecord.WorstRecovery {
 		shown = fmt.Sprintf("%s %s, n=%d bursts", unit.Number(median), unit.Name, trials[0].Steps.Recovery.Bursts)
 	}

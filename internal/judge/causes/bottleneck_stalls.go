@@ -95,7 +95,7 @@ func (t *Signals) causesOf(all stalls, overall []*runrecord.Bottleneck) (found [
 			worst := t.worst(byCode[code])
 			found = append(found, &runrecord.Bottleneck{
 				Code: code, Try: t.adviceFor(code, worst.Evidence.Sign),
-				Evidence: fmt.Sprintf("%s; in the longest, %s", stallsText(len(byCode[code]), lost[code]), SignText(&worst.Evidence)),
+				Evidence: fmt.Sprintf("%s; in the longest, %s", stallsText(len(byCode[code]), lost[code]), SignText(worst)),
 			})
 		}
 	}

@@ -2,6 +2,7 @@ package causes
 
 import (
 	"fmt"
+	"time"
 
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
@@ -9,8 +10,9 @@ import (
 )
 
 // SignText returns the observation that has decided the cause of an episode, as "1.0 CPU, usually 0.1".
-func SignText(v *runrecord.Evidence) string {
-	duration := func(ns *int64) string { return phrase.Duration(optional.OrZero(ns)) }
+func SignText(e *runrecord.Episode) string {
+	v := &e.Evidence
+	duration := func(ns *int64) string { return partOf(e, optional.OrZero(ns)) }
 	cpus := func(now, usual *float64) string {
 		return fmt.Sprintf("%.1f CPU, usually %.1f", optional.OrZero(now), optional.OrZero(usual))
 	}
@@ -22,7 +24,7 @@ func SignText(v *runrecord.Evidence) string {
 	case runrecord.SignAsleep:
 		return "asleep, while the bench ran on time"
 	case runrecord.SignDisk:
-		return diskText(v)
+		return diskText(e)
 	case runrecord.SignOutOfMemory:
 		return "killed for lack of memory"
 	case runrecord.SignGone:
@@ -34,9 +36,9 @@ func SignText(v *runrecord.Evidence) string {
 	case runrecord.SignSpinning:
 		return "no progress at " + cpus(v.ServerCPU, v.UsualServerCPU)
 	case runrecord.SignOtherClient:
-		return fmt.Sprintf("another client's %s ran for %s", v.Command, duration(&v.ReportedNs))
+		return fmt.Sprintf("another client's %s ran for %s", v.Command, eventLength(e))
 	case runrecord.SignFork:
-		return "it reports a fork of " + duration(&v.ReportedNs)
+		return "it reports a fork of " + eventLength(e)
 	case runrecord.SignExpiry:
 		return "it removed expired keys for " + duration(&v.ReportedNs)
 	case runrecord.SignSlowReader:
@@ -44,7 +46,7 @@ func SignText(v *runrecord.Evidence) string {
 	case runrecord.SignCollector:
 		return "it reports " + duration(&v.ReportedNs) + " more of garbage collection than usual"
 	case runrecord.SignReportedCPU:
-		return "it reports " + duration(&v.ReportedNs) + " more of CPU time than usual"
+		return "it reports " + phrase.Duration(v.ReportedNs) + " more of CPU time than usual"
 	case runrecord.SignReportedDisk:
 		return "it reports that it waited for the disk"
 	case runrecord.SignOwnDelay:
@@ -75,11 +77,29 @@ func SignText(v *runrecord.Evidence) string {
 	return ""
 }
 
-func diskText(v *runrecord.Evidence) string {
+// partOf words how much of e a counted time can have taken. Counters are read at fixed times, and so also cover the time around e.
+func partOf(e *runrecord.Episode, ns int64) string {
+	if length := shownLength(e); ns > length {
+		return "up to " + phrase.Duration(length)
+	}
+	return phrase.Duration(ns)
+}
+
+// eventLength words the exact length of a command or a fork. An episode begins only when a message is due.
+func eventLength(e *runrecord.Episode) string {
+	ns := e.Evidence.ReportedNs
+	return phrase.Duration(ns) + phrase.Either(ns > shownLength(e)+ms, ", from before the episode", "")
+}
+
+func shownLength(e *runrecord.Episode) int64 {
+	return int64(time.Duration(e.DurationNs).Round(time.Millisecond))
+}
+
+func diskText(e *runrecord.Episode) string {
 	const muchCPU = 0.25
-	text := "it waited for the disk"
+	v, text := &e.Evidence, "it waited for the disk"
 	if v.DiskNs > 0 {
-		text += " for " + phrase.Duration(v.DiskNs)
+		text += " for " + partOf(e, v.DiskNs)
 	}
 	if v.DiskCall != "" {
 		text += " in " + v.DiskCall

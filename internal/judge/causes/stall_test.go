@@ -167,7 +167,7 @@ func TestCausesOfAStall(t *testing.T) {
 		r := newRun()
 		tt.change(r)
 		usual := causes.NewUsual(&r.Record, &r.Observed, 10*second, stalled.Touches)
-		var e runrecord.Episode
+		e := runrecord.Episode{DurationNs: stalled.Length()}
 		e.Cause, e.Evidence = usual.Blame(causes.Stall{Span: stalled, ExcessNs: stalled.Length(), Standstill: true})
 		if diff := cmp.Diff(tt.want, episodetext.Explanation(&e)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", tt.name, diff)
@@ -225,5 +225,24 @@ func TestLastBatchDoesNotFill(t *testing.T) {
 	usual := causes.NewUsual(&r.Record, &r.Observed, stalled.From+10*ms, stalled.Touches)
 	if cause, _ := usual.Blame(causes.Stall{Span: stalled, ExcessNs: stalled.Length(), Standstill: true}); cause != runrecord.EpisodeBench {
 		t.Errorf("the cause is %q, want the bench", cause)
+	}
+}
+
+func TestNoCauseOutlastsItsEpisode(t *testing.T) {
+	type evidence = runrecord.Evidence
+	for want, v := range map[string]evidence{
+		"the host took the CPUs away for 30.0 ms":                         {Sign: runrecord.SignSteal, StealNs: new(30 * ms)},
+		"the host took the CPUs away for up to 34.0 ms":                   {Sign: runrecord.SignSteal, StealNs: new(50 * ms)},
+		"throttled by its cgroup for up to 34.0 ms":                       {Sign: runrecord.SignThrottled, ThrottledNs: new(50 * ms)},
+		"it waited for the disk for up to 34.0 ms":                        {Sign: runrecord.SignDisk, DiskNs: 50 * ms},
+		"it removed expired keys for up to 34.0 ms":                       {Sign: runrecord.SignExpiry, ReportedNs: 50 * ms},
+		"it reports up to 34.0 ms more of garbage collection than usual":  {Sign: runrecord.SignCollector, ReportedNs: 50 * ms},
+		"it reports 50.0 ms more of CPU time than usual":                  {Sign: runrecord.SignReportedCPU, ReportedNs: 50 * ms},
+		"it reports a fork of 50.0 ms, from before the episode":    {Sign: runrecord.SignFork, ReportedNs: 50 * ms},
+		"another client's KEYS ran for 50.0 ms, from before the episode": {Sign: runrecord.SignOtherClient, Command: "KEYS", ReportedNs: 50 * ms},
+	} {
+		if diff := cmp.Diff(want, causes.SignText(&runrecord.Episode{DurationNs: 34*ms + 200_000, Evidence: v})); diff != "" {
+			t.Errorf("(-want +got):\n%s", diff)
+		}
 	}
 }

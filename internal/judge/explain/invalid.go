@@ -35,6 +35,8 @@ type Step struct {
 	To      string `json:"to"`
 	Missing int64  `json:"missing"` // messages lost; from the subscriber queues on, counted once per subscriber
 	Of      int64  `json:"of"`      // messages expected, counted like Missing
+
+	OfDeliveries bool `json:"-"` // several subscribers count each message
 }
 
 // invalid compares the numbers of invalid trials. It returns nil if the difference could be due to
@@ -131,6 +133,8 @@ func stepsOf(r *runrecord.Record) []Step {
 			To:      to.name,
 			Missing: max(0, expected-*to.count),
 			Of:      expected,
+
+			OfDeliveries: to.perSubscriber && fanout > 1,
 		})
 	}
 	return steps

@@ -136,7 +136,7 @@ type Evidence struct {
 	OthersCPU      *float64 `json:"others_cpu,omitempty"`       // CPUs that other programs used
 	UsualOthersCPU *float64 `json:"usual_others_cpu,omitempty"` // the same in the rest of the run
 
-	// The next three are time on the clock. In older records they are sums over threads or CPUs.
+	// The next three are time on the clock, in the samples that overlap the wait. In older records they are sums over threads or CPUs.
 	ServerWaitNs *int64 `json:"server_wait_ns,omitempty"` // how much longer than usual a thread of the server waited for a CPU
 	ThrottledNs  *int64 `json:"throttled_ns,omitempty"`   // how much longer than usual the server's cgroup was throttled
 	StealNs      *int64 `json:"steal_ns,omitempty"`       // how much longer than usual the hypervisor withheld a CPU

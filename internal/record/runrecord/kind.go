@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"felix/internal/plan/workload"
+	"felix/internal/small/phrase"
 )
 
 // RunKind says what the results of a case are. Comparisons, history and gate read it, and know no kind of run by name. Package
@@ -43,6 +44,20 @@ func (e Ending) HasLedger() bool { return e.AtOtherClient }
 
 // TwoClocks reports whether a latency begins on the clock of one client and ends on that of another.
 func (e Ending) TwoClocks() bool { return e.AtOtherClient && !e.RoundTrip }
+
+// Units names what Record.Completed, the latencies and the episodes of a case count. With a fanout, a message is several of them.
+func (c *Case) Units() (one, many string) {
+	if c.Fanout > 1 {
+		return "delivery", "deliveries"
+	}
+	return "message", "messages"
+}
+
+// Counted returns a number with its Units, as "100000 deliveries".
+func (c *Case) Counted(n int64) string {
+	one, many := c.Units()
+	return phrase.Plural(n, one, many)
+}
 
 // atSubscribers is the usual Ending.
 var atSubscribers = Ending{

@@ -167,7 +167,7 @@ func invalidSentences(c *explain.Case) []string {
 }
 
 func stepSentence(s *explain.Step) string {
-	return fmt.Sprintf("%d of %d messages that were %s were not %s", s.Missing, s.Of, s.From, s.To)
+	return fmt.Sprintf("%d of %d %s that were %s were not %s", s.Missing, s.Of, phrase.Either(s.OfDeliveries, "deliveries", "messages"), s.From, s.To)
 }
 
 // summary describes the case in one sentence.

@@ -25,7 +25,7 @@ func runParagraphs(run *explain.Run, c *explain.Case) []Paragraph {
 	for i := range worst {
 		e := &worst[i]
 		lines := []string{episodetext.When(e) + " for " + episodetext.Length(e) + ", " + episodetext.Explanation(e)}
-		if text := episodetext.Messages(e); text != "" {
+		if text := episodetext.Messages(&run.Record.Case, e); text != "" {
 			lines = append(lines, text)
 		}
 		for _, line := range e.ServerLines {

@@ -36,7 +36,11 @@ func latencyHeadline(r *runrecord.Record) (figure, text string) {
 	if latency == nil || latency.P50Ns == nil {
 		return "no median", "of only " + completedText(r)
 	}
-	return phrase.Duration(*latency.P50Ns), "median " + name + " of " + phrase.Count(latency.N, "message")
+	samples := r.Case.Counted(latency.N)
+	if latency == r.Latency.AckRTT {
+		samples = phrase.Count(latency.N, "message")
+	}
+	return phrase.Duration(*latency.P50Ns), "median " + name + " of " + samples
 }
 
 func latencyLine(r *runrecord.Record) string {

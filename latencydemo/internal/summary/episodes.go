@@ -32,7 +32,7 @@ func (s *summary) episodes() {
 		e := &s.run.Episodes[i]
 		s.episodeRow(head, episodetext.Explanation(e))
 		indent := strings.Repeat(" ", len(head))
-		if text := episodetext.Messages(e); text != "" {
+		if text := episodetext.Messages(&s.run.Case, e); text != "" {
 			s.episodeRow(indent, text)
 		}
 		for _, line := range e.ServerLines {

@@ -1,10 +1,13 @@
 package summary
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 	"unicode/utf8"
+
+	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/record/runrecord"
 )
@@ -78,5 +81,25 @@ func TestStagesDoNotBlameTheNetworkForAStall(t *testing.T) {
 	r.Traces.HeldBack = 1
 	if text := strings.Join(strings.Fields(printed(r, false)), " "); !strings.Contains(text, "of the other subscribers") {
 		t.Errorf("with others:\n%s", text)
+	}
+}
+
+func TestDeliveriesAreNotCalledMessages(t *testing.T) {
+	for _, tt := range []struct {
+		fanout    int
+		tailShare *float64
+		want      []string
+	}{
+		{1, new(0.5), []string{"latency of 10000 messages", "50 % of the messages", "70 messages, max"}},
+		{10, new(0.5), []string{"latency of 10000 deliveries", "50 % of the deliveries", "70 deliveries, max"}},
+		{10, nil, []string{"latency of 10000 deliveries", "delayed 70 of 10000 deliveries", "70 deliveries, max"}},
+	} {
+		r := referenceRecords(t)[0]
+		r.Case.Fanout, r.Episodes = tt.fanout, []runrecord.Episode{{Messages: 70}}
+		r.EpisodeTotals = &runrecord.EpisodeTotals{Count: 1, Messages: 70, TailShare: tt.tailShare}
+		counts := regexp.MustCompile(`latency of \d+ \w+|50 % of the \w+|delayed 70 of \d+ \w+|70 \w+, max`)
+		if diff := cmp.Diff(tt.want, counts.FindAllString(printed(r, true), -1)); diff != "" {
+			t.Errorf("fanout %d (-want +got):\n%s", tt.fanout, diff)
+		}
 	}
 }

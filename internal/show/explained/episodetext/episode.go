@@ -26,10 +26,10 @@ func Length(e *runrecord.Episode) string {
 }
 
 // Messages says which messages e has delayed. It returns "" if only the rate has fallen.
-func Messages(e *runrecord.Episode) string {
+func Messages(c *runrecord.Case, e *runrecord.Episode) string {
 	var parts []string
 	if e.Messages > 0 {
-		parts = append(parts, fmt.Sprintf("%s, max %s", phrase.Count(e.Messages, "message"), phrase.Duration(e.MaxNs)))
+		parts = append(parts, fmt.Sprintf("%s, max %s", c.Counted(e.Messages), phrase.Duration(e.MaxNs)))
 	}
 	if m := e.Slowest; m != nil {
 		parts = append(parts, fmt.Sprintf("the slowest is seq %d of publisher %d on stream %d", m.Seq, m.Publisher, m.Stream))
@@ -48,13 +48,14 @@ func Effect(r *runrecord.Record) string {
 		return ""
 	}
 	var text string
+	_, units := r.Case.Units()
 	switch {
 	case t.TailShare != nil && t.Count == 1:
-		text = "holds " + wholePercent(*t.TailShare) + " of the messages above p99"
+		text = "holds " + wholePercent(*t.TailShare) + " of the " + units + " above p99"
 	case t.TailShare != nil:
-		text = "hold " + wholePercent(*t.TailShare) + " of the messages above p99"
+		text = "hold " + wholePercent(*t.TailShare) + " of the " + units + " above p99"
 	case t.Messages > 0 && !r.Case.MeasuresThroughput():
-		text = fmt.Sprintf("delayed %d of %s", t.Messages, phrase.Count(r.Completed(), "message"))
+		text = fmt.Sprintf("delayed %d of %s", t.Messages, r.Case.Counted(r.Completed()))
 	default:
 		text = "in which the rate was far below the usual"
 	}

@@ -14,7 +14,7 @@ import (
 // episode follows, each part after a semicolon.
 func Explanation(e *runrecord.Episode) string {
 	v := &e.Evidence
-	parts := []string{causes.SignText(v), Inside(v.Inside), plannedText(v), ruledOutText(v), unseenText(v), rateText(e.Rate), hitText(e.Hit)}
+	parts := []string{causes.SignText(e), Inside(v.Inside), plannedText(v), ruledOutText(v), unseenText(v), rateText(e.Rate), hitText(e.Hit)}
 	if e.PeriodNs > 0 {
 		parts = append(parts, "every "+phrase.Stretch(e.PeriodNs))
 	}

@@ -24,8 +24,11 @@ func Inside(in *runrecord.Inside) string {
 		parts = append(parts, fmt.Sprintf("stage %s %.0f %% (n=%d)", s.Name, 100*s.Share, s.N))
 	}
 	if c := in.Checkpoint; c != nil {
-		what := "blocked for " + phrase.Duration(c.BlockedNs)
-		if c.Dropped > 0 {
+		what := "blocked for a total of " + phrase.Duration(c.BlockedNs)
+		const firstAfterFanout = 5
+		if c.Dropped > 0 && c.Number >= firstAfterFanout {
+			what = "dropped " + phrase.Plural(c.Dropped, "delivery", "deliveries")
+		} else if c.Dropped > 0 {
 			what = "dropped " + phrase.Count(c.Dropped, "message")
 		}
 		parts = append(parts, fmt.Sprintf("%s (%d) %s", c.Name, c.Number, what))

@@ -55,7 +55,7 @@ func TestSumsOverCPUsAreNoTimeOnTheClock(t *testing.T) {
 		"another program on the server's CPU": {world{asleep: short, edit: starved}, "machine: other programs"},
 		"other programs on all CPUs":          {world{neighbour: short, sliceNs: 100 * ms}, "machine: other programs"},
 		"throttled on one CPU":                {world{throttled: short}, "server stopped: throttled by its cgroup for 60"},
-		"throttled on all":                    {world{throttled: short, edit: throttledOnAll}, "server stopped: throttled by its cgroup for 6"},
+		"throttled on all":                    {world{throttled: short, edit: throttledOnAll}, "server stopped: throttled by its cgroup for up to 60"},
 		"the bench in the same cgroup":        {world{benchFrozen: short, edit: benchThrottled}, "machine: neither"},
 	} {
 		t.Run(name, func(t *testing.T) {

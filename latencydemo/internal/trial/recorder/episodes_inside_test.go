@@ -78,7 +78,7 @@ func TestInsideOwnsUpToTheProfiler(t *testing.T) {
 
 func TestInsideNamesTheCheckpointAndTheCollector(t *testing.T) {
 	for want, alwaysBlocked := range map[string]bool{
-		"subscriber queue (5) blocked for 300.0 ms; 1 collection used 200.0 ms of CPU": false,
+		"subscriber queue (5) blocked for a total of 300.0 ms; 1 collection used 200.0 ms of CPU": false,
 		"1 collection used 200.0 ms of CPU":                                            true,
 	} {
 		e := insideOf(t, runrecord.EpisodeServerBusy, func(j *job, r *runrecord.Record) {

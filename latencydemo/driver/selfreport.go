@@ -62,7 +62,7 @@ type SelfReport struct {
 	Disk       *time.Duration // for how long the handling of messages has waited for the disk
 	Expiry     *time.Duration // for how long it has removed expired keys in place of handling messages
 	// Paused is about how long it has made publishers wait for subscribers of the load that are not the benchmark's, summed over the
-	// publishers' connections.
+	// publishers' connections. It may include the waits of other publishers: the benchmark keeps only what its latencies bear out.
 	Paused *time.Duration
 	// SlowReader names the subscriber with most of those waits. It goes into the record: quote what a user has chosen, and mask secrets.
 	SlowReader string

@@ -55,9 +55,10 @@ func reportPending(t *Signals) bool {
 	})
 }
 
-// pausesOfPublishersPending is reportPending for a node that tells of its slow subscribers.
+// pausesOfPublishersPending is reportPending for a node that tells of its slow subscribers. Only the end tells whether the pauses
+// were ours.
 func pausesOfPublishersPending(t *Signals) bool {
-	return slices.ContainsFunc(t.observed.Reports, func(s serverstats.Series) bool {
+	return pausedForReader(t) != nil || slices.ContainsFunc(t.observed.Reports, func(s serverstats.Series) bool {
 		return len(s) > 0 && s[len(s)-1].End < t.span.To && s[len(s)-1].PausedNs != serverstats.Unknown
 	})
 }

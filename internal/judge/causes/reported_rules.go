@@ -146,6 +146,9 @@ func (c reportedCounter) read(o *Observed, s Span) (largest reading) {
 // readPauses notes for how long a node has paused the publishers within a stall. That is a cause however usual it is.
 func (t *Signals) readPauses() {
 	for node := range t.observed.Reports {
+		if node < len(t.Reported) && t.Reported[node].PausedNs == 0 && t.Reported[node].SlowReader == "" { // see WithOwnPauses
+			continue
+		}
 		ns, length := t.observed.reportedIn(t.span, node, reportedPausedNs)
 		t.pausedNs = max(t.pausedNs, ns/max(1, length)*t.ns)
 	}
@@ -245,7 +248,7 @@ func pausedForReader(t *Signals) *evidence {
 	share := t.pausedNs / t.ns / float64(max(1, min(t.Case.PubConns, t.Case.Publishers)))
 	explains := t.explains(share * t.ns)
 	if t.scope != stall && !t.ofRate {
-		explains = t.partOfResult(share) >= most
+		explains = t.medianNs >= float64(shortestPause) && t.partOfResult(share) >= most
 	}
 	if t.pausedNs == 0 || !explains || t.scope != stall && (t.serverLoad().load() >= usedUp || t.machineFull()) {
 		return nil

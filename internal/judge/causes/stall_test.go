@@ -155,6 +155,10 @@ func TestCausesOfAStall(t *testing.T) {
 			"server stopped: it waited for the disk for 240.0 ms in fsync, and used 0.4 CPU"},
 		{"it waits for a slow subscriber", func(r *run) { r.show(0, 0); r.Reports[0][4].PausedNs = 900 * ms },
 			"server stopped: it paused our publishers for another program's slow subscriber"},
+		{"it has paused only other publishers", func(r *run) {
+			r.show(0, 0)
+			r.Reports[0][4].PausedNs, r.Reported = 900*ms, []runrecord.ReportedNode{{}}
+		}, "server stopped: asleep, while the bench ran on time"},
 		{"it does so briefly, and sleeps", func(r *run) { r.show(0, 0); r.Reports[0][4].PausedNs = 100 * ms },
 			"server stopped: asleep, while the bench ran on time"},
 		{"more CPU time", func(r *run) { r.Reports[0][4].ServerCPUNs += 350 * ms }, "server busy: it reports 350.0 ms more of CPU time than usual"},
@@ -184,6 +188,7 @@ func TestCausesOfAStall(t *testing.T) {
 func (r *run) causeSoFar(reports int) (_ runrecord.EpisodeCause, _ runrecord.EpisodeSign, final bool) {
 	soFar := *r
 	soFar.Ongoing, soFar.Activity, soFar.ServerLimits, soFar.ServerPauses, soFar.Reports = true, nil, nil, nil, nil
+	soFar.Reported = nil
 	for _, series := range r.Reports {
 		soFar.Reports = append(soFar.Reports, series[:min(reports, len(series))])
 	}
@@ -231,14 +236,14 @@ func TestLastBatchDoesNotFill(t *testing.T) {
 func TestNoCauseOutlastsItsEpisode(t *testing.T) {
 	type evidence = runrecord.Evidence
 	for want, v := range map[string]evidence{
-		"the host took the CPUs away for 30.0 ms":                         {Sign: runrecord.SignSteal, StealNs: new(30 * ms)},
-		"the host took the CPUs away for up to 34.0 ms":                   {Sign: runrecord.SignSteal, StealNs: new(50 * ms)},
-		"throttled by its cgroup for up to 34.0 ms":                       {Sign: runrecord.SignThrottled, ThrottledNs: new(50 * ms)},
-		"it waited for the disk for up to 34.0 ms":                        {Sign: runrecord.SignDisk, DiskNs: 50 * ms},
-		"it removed expired keys for up to 34.0 ms":                       {Sign: runrecord.SignExpiry, ReportedNs: 50 * ms},
-		"it reports up to 34.0 ms more of garbage collection than usual":  {Sign: runrecord.SignCollector, ReportedNs: 50 * ms},
-		"it reports 50.0 ms more of CPU time than usual":                  {Sign: runrecord.SignReportedCPU, ReportedNs: 50 * ms},
-		"it reports a fork of 50.0 ms, from before the episode":    {Sign: runrecord.SignFork, ReportedNs: 50 * ms},
+		"the host took the CPUs away for 30.0 ms":                        {Sign: runrecord.SignSteal, StealNs: new(30 * ms)},
+		"the host took the CPUs away for up to 34.0 ms":                  {Sign: runrecord.SignSteal, StealNs: new(50 * ms)},
+		"throttled by its cgroup for up to 34.0 ms":                      {Sign: runrecord.SignThrottled, ThrottledNs: new(50 * ms)},
+		"it waited for the disk for up to 34.0 ms":                       {Sign: runrecord.SignDisk, DiskNs: 50 * ms},
+		"it removed expired keys for up to 34.0 ms":                      {Sign: runrecord.SignExpiry, ReportedNs: 50 * ms},
+		"it reports up to 34.0 ms more of garbage collection than usual": {Sign: runrecord.SignCollector, ReportedNs: 50 * ms},
+		"it reports 50.0 ms more of CPU time than usual":                 {Sign: runrecord.SignReportedCPU, ReportedNs: 50 * ms},
+		"it reports a fork of 50.0 ms, from before the episode":          {Sign: runrecord.SignFork, ReportedNs: 50 * ms},
 		"another client's KEYS ran for 50.0 ms, from before the episode": {Sign: runrecord.SignOtherClient, Command: "KEYS", ReportedNs: 50 * ms},
 	} {
 		if diff := cmp.Diff(want, causes.SignText(&runrecord.Episode{DurationNs: 34*ms + 200_000, Evidence: v})); diff != "" {

@@ -20,7 +20,7 @@ type ReportedNode struct {
 	DiskNs       *int64 `json:"disk_ns,omitempty"`        // for how long the handling of messages has waited for its disk
 	ExpiryNs     int64  `json:"expiry_ns,omitempty"`      // for how long it has removed expired keys in place of handling messages
 
-	// PausedNs is about how long it has made publishers wait for other programs' subscribers of the load, summed over the publishers'
+	// PausedNs is about how long it has made our publishers wait for other programs' subscribers of the load, summed over their
 	// connections.
 	PausedNs   int64  `json:"paused_ns,omitempty"`
 	SlowReader string `json:"slow_reader,omitempty"` // the subscriber with most of those waits

@@ -11,13 +11,14 @@ import (
 	"felix/latencydemo/driver"
 )
 
-// Sources returns the page /varz of each monitoring port. first has the subjects of the load, and the authorities that verify the ports.
+// Sources returns the page /varz of each monitoring port. first has our login, the subjects of the load, and
+// the authorities that verify the ports.
 func Sources(t *driver.Trial, first *driver.Server, admins []*url.URL) (all []driver.Source) {
-	load := phrase.Each(first.Streams, func(stream string) string { return FilterOf(t, stream) })
+	subjects := phrase.Each(first.Streams, func(stream string) string { return FilterOf(t, stream) })
 	for _, admin := range admins {
 		all = append(all, &source{
 			admin: admin, page: driver.NewAdminPage(varzURL(admin), "application/json", first.AdminTLS),
-			readers: slowReaders{connz: pageURL(admin, "connz"), trust: first.AdminTLS, load: load},
+			readers: slowReaders{admin: admin, trust: first.AdminTLS, load: &load{trial: t, server: first, subjects: subjects}},
 		})
 	}
 	return all

@@ -1,6 +1,7 @@
 package natsserver
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -8,6 +9,8 @@ import (
 	"net/url"
 	"slices"
 	"time"
+
+	"github.com/nats-io/nats.go"
 
 	"felix/internal/small/phrase"
 	"felix/internal/small/secret"
@@ -18,11 +21,11 @@ import (
 const pauseLength = 2 * time.Millisecond
 
 // slowReaders follows the subscribers for which a node pauses publishers. /varz counts all pauses, whoever publishes and reads. Only if
-// that count rises is /connz asked, which counts them by subscriber.
+// that count rises is /connz asked, which counts them by subscriber, still for any publisher.
 type slowReaders struct {
-	connz *url.URL
+	admin *url.URL
 	trust *tls.Config
-	load  []string // its subjects
+	load  *load
 
 	process string
 	counts  slowCounts // of the previous answer
@@ -40,6 +43,7 @@ type slowCounts struct {
 type slowReader struct {
 	name           string
 	readsLoad      bool
+	checked        bool  // readsLoad is known
 	total, counted int64 // its pauses since it connected, and those that have come since the first answer
 }
 
@@ -49,6 +53,7 @@ type connection struct {
 	Name     string   `json:"name"`
 	Pauses   int64    `json:"stalls"`
 	Subjects []string `json:"subscriptions_list"`
+	Account  string   `json:"account"` // "" for the default one
 }
 
 // addTo sets the report's Paused and SlowReader, given the page /varz from which it comes.
@@ -59,15 +64,14 @@ func (w *slowReaders) addTo(ctx context.Context, report *driver.SelfReport, varz
 		return
 	}
 	if report.Process != w.process {
-		*w = slowReaders{connz: w.connz, trust: w.trust, load: w.load, process: report.Process, counts: now, readers: map[uint64]*slowReader{}}
+		*w = slowReaders{admin: w.admin, trust: w.trust, load: w.load, process: report.Process, counts: now, readers: map[uint64]*slowReader{}}
 	}
 	if added := *now.Pauses - *w.counts.Pauses; added > 0 {
-		page := func(query string) []connection { return w.ask(ctx, query, &report.Bytes) }
-		listed := page("sort=pending&" + fewest)
+		listed := w.connections(ctx, "sort=pending&"+fewest, &report.Bytes)
 		if now.CutOff > w.counts.CutOff {
-			listed = append(listed, page("state=closed&sort=stop&"+fewest)...)
+			listed = append(listed, w.connections(ctx, "state=closed&sort=stop&"+fewest, &report.Bytes)...)
 		}
-		w.attribute(added, listed, page)
+		w.attribute(ctx, added, listed, &report.Bytes)
 	}
 	w.counts, report.Paused = now, new(time.Duration(w.pauses)*pauseLength)
 	if w.worst != nil {
@@ -76,7 +80,7 @@ func (w *slowReaders) addTo(ctx context.Context, report *driver.SelfReport, varz
 }
 
 // attribute finds those among the added pauses that were for another program's subscriber of the load.
-func (w *slowReaders) attribute(added int64, listed []connection, page func(query string) []connection) {
+func (w *slowReaders) attribute(ctx context.Context, added int64, listed []connection, bytes *int) {
 	steps, sum := map[*slowReader]int64{}, int64(0)
 	for _, c := range listed {
 		if c.Pauses <= 0 {
@@ -84,9 +88,11 @@ func (w *slowReaders) attribute(added int64, listed []connection, page func(quer
 		}
 		r := w.readers[c.ID]
 		if r == nil {
-			r = &slowReader{name: c.describe()}
-			r.readsLoad = c.Name != clientName && slices.ContainsFunc(page(fmt.Sprintf("state=all&subs=1&cid=%d", c.ID)), w.readsLoad)
+			r = &slowReader{name: c.describe(), checked: c.Name == clientName}
 			w.readers[c.ID] = r
+		}
+		if !r.checked {
+			r.readsLoad, r.checked = w.readsLoad(ctx, c.ID, bytes)
 		}
 		step := min(max(0, c.Pauses-r.total), added)
 		steps[r], sum, r.total = steps[r]+step, sum+step, max(r.total, c.Pauses)
@@ -105,31 +111,93 @@ func (w *slowReaders) attribute(added int64, listed []connection, page func(quer
 	}
 }
 
-func (w *slowReaders) readsLoad(c connection) bool {
-	return slices.ContainsFunc(c.Subjects, func(theirs string) bool {
-		return slices.ContainsFunc(w.load, func(ours string) bool { return Overlap(ours, theirs) != "" })
+// readsLoad reports whether a client can get our messages, and whether the server has told that. Each account has subjects of its
+// own, so a client of another one gets only what that imports from ours.
+func (w *slowReaders) readsLoad(ctx context.Context, id uint64, bytes *int) (reads, known bool) {
+	const defaultAccount = "$G"
+	listed := w.connections(ctx, fmt.Sprintf("state=all&subs=1&auth=1&cid=%d", id), bytes)
+	ours := w.load.accountName(ctx)
+	if len(listed) == 0 || ours == "" {
+		return false, false
+	}
+	c, theirs := listed[0], cmp.Or(listed[0].Account, defaultAccount)
+	if theirs == ours {
+		return anyOverlap(c.Subjects, w.load.subjects...), true
+	}
+	var page struct {
+		Account struct {
+			Imports []accountImport `json:"imports"`
+		} `json:"account_detail"`
+	}
+	known = w.ask(ctx, "accountz", "acc="+url.QueryEscape(theirs), &page, bytes)
+	return slices.ContainsFunc(page.Account.Imports, func(i accountImport) bool {
+		return i.Type == "stream" && !i.Invalid && i.From == ours && anyOverlap(w.load.subjects, i.Subject) &&
+			anyOverlap(c.Subjects, cmp.Or(i.LocalSubject, i.Subject))
+	}), known
+}
+
+// accountImport is an entry of /accountz.
+type accountImport struct {
+	Type         string `json:"type"`
+	From         string `json:"account"`
+	Subject      string `json:"subject"`
+	LocalSubject string `json:"local_subject"`
+	Invalid      bool   `json:"invalid"`
+}
+
+func anyOverlap(some []string, others ...string) bool {
+	return slices.ContainsFunc(some, func(a string) bool {
+		return slices.ContainsFunc(others, func(b string) bool { return Overlap(a, b) != "" })
 	})
 }
 
-// ask returns the connections that a query lists, and adds the size of the answer to bytes. It returns none if the page fails, as
-// behind a proxy that passes on only /varz.
-func (w *slowReaders) ask(ctx context.Context, query string, bytes *int) []connection {
-	address := *w.connz
+// connections returns those that a query of /connz lists. It returns none if the page fails, as behind a proxy that passes on only
+// /varz.
+func (w *slowReaders) connections(ctx context.Context, query string, bytes *int) []connection {
+	var list struct {
+		Process     string       `json:"server_id"`
+		Connections []connection `json:"connections"`
+	}
+	if !w.ask(ctx, "connz", query, &list, bytes) || list.Process != w.process {
+		return nil
+	}
+	return list.Connections
+}
+
+// ask reads a page into answer, adds its size to bytes, and reports whether that has succeeded.
+func (w *slowReaders) ask(ctx context.Context, name, query string, answer any, bytes *int) bool {
+	address := *pageURL(w.admin, name)
 	if address.RawQuery != "" { // the user's may hold a token
 		query += "&" + address.RawQuery
 	}
 	address.RawQuery = query
 	page := driver.NewAdminPage(&address, "application/json", w.trust)
 	defer page.Close()
-	var list struct {
-		Process     string       `json:"server_id"`
-		Connections []connection `json:"connections"`
-	}
 	content, err := page.Fetch(ctx)
-	if *bytes += len(content); err != nil || json.Unmarshal(content, &list) != nil || list.Process != w.process {
-		return nil
+	*bytes += len(content)
+	return err == nil && json.Unmarshal(content, answer) == nil
+}
+
+// load says where our messages go, as one Source knows it.
+type load struct {
+	trial    *driver.Trial
+	server   *driver.Server
+	subjects []string
+	account  string
+}
+
+// accountName returns the account of our login, or "" if the server does not tell it now.
+func (l *load) accountName(ctx context.Context) string {
+	if l.account == "" {
+		_ = Ask(ctx, l.trial, l.server, func(ctx context.Context, conn *nats.Conn) error { // the next call tries again
+			ctx, cancel := context.WithTimeout(ctx, RequestTimeout(l.server).After)
+			defer cancel()
+			err := conn.FlushWithContext(ctx) // the name follows the answer to the login
+			l.account = conn.RemoteAccount()
+			return err
+		})
 	}
-	return list.Connections
+	return l.account
 }
 
 // describe names c for the record. Its name is any text that its program has chosen.

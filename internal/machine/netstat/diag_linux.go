@@ -234,3 +234,16 @@ func Sockets() map[uint32]Socket {
 	}
 	return all
 }
+
+// UDPSockets returns those of this network namespace by their inodes. One that is not connected has no Dialled.
+func UDPSockets() map[uint32]Socket {
+	all := map[uint32]Socket{}
+	dumpInet(inetQuery{Protocol: unix.IPPROTO_UDP, States: 1<<unix.BPF_TCP_ESTABLISHED | 1<<unix.BPF_TCP_CLOSE}, func(message []byte) {
+		s := parseInetSocket(message)
+		if s.Remote.Port() != 0 {
+			s.Dialled = s.Remote.String()
+		}
+		all[s.Inode] = s.Socket
+	})
+	return all
+}

@@ -18,7 +18,7 @@ type Socket struct {
 	UID     int    // of the user who has opened it
 	Dialled string // the address or path to which this end has connected; "" if it was accepted, or is one of a pair
 
-	// Only TCP has these.
+	// A Unix socket has none of these, and UDP counts no bytes.
 	Local, Remote  netip.AddrPort
 	Sent, Received int64  // bytes since it was opened, each counted once
 	Cgroup         uint64 // the id of that in which it was opened; 0 if unknown

@@ -50,13 +50,14 @@ type Chain struct {
 type Traffic struct {
 	set    Set
 	ports  []uint16
-	before map[uint32]netstat.Socket
+	before map[uint32]netstat.Socket // of all kinds
 	cpu    meters.Census
 }
 
 // WatchTraffic must be called before the clients connect to the addresses of s.
 func (s Set) WatchTraffic(addrs []string) *Traffic {
 	t := &Traffic{set: s, before: netstat.Sockets(), cpu: meters.TakeCensus()}
+	maps.Copy(t.before, netstat.UDPSockets())
 	for _, addr := range addrs {
 		if port := portOf(addr); !slices.Contains(t.ports, port) {
 			t.ports = append(t.ports, port)
@@ -101,10 +102,14 @@ func (t *Traffic) Chain(clients []int, withMiddle bool, elsewhere ...netip.AddrP
 		if i := slices.IndexFunc(t.set.Nodes, func(n Node) bool { return n.Addr != "" && portOf(n.Addr) == port }); i >= 0 {
 			owner = t.set.Nodes[i].PIDs[0]
 		}
-		if t.set.Proxy != "" { // the connections end at an engine's proxy, and what lies behind that is known
-			flows = nil
+		switch {
+		case t.set.Proxy != "": // the connections end at an engine's proxy, and what lies behind that is known
+			tr.follow(owner, nil)
+		case len(flows) == 0 && t.set.Network == "udp":
+			tr.followUDP(owner, port)
+		default:
+			tr.follow(owner, busiest(flows))
 		}
-		tr.follow(owner, busiest(flows))
 	}
 	if withMiddle {
 		tr.findMiddle()
@@ -176,12 +181,8 @@ func (tr *tracer) follow(pid int, flows []flow) {
 		pid = cmp.Or(tr.holderOf(flows[0].front), pid)
 	}
 	proxy := tr.note(Program{Role: Proxy, PID: founderOf(pid), Passages: step.passages(flows)})
-	miss := func(where string) {
-		why := fmt.Sprintf("%s passes the traffic on to %s", cmp.Or(proxy.Name, "a hidden process"), where)
-		tr.chain.Further.Missing = cmp.Or(tr.chain.Further.Missing, why)
-	}
 	if len(step.backs) == 0 {
-		miss("something that cannot be seen")
+		tr.loseSight(proxy, unseenGoal)
 	}
 	byGoal, toGoal := map[string][]flow{}, map[string]netstat.Socket{}
 	for i, back := range step.backs {
@@ -194,15 +195,28 @@ func (tr *tracer) follow(pid int, flows []flow) {
 	}
 	for _, goal := range slices.Sorted(maps.Keys(byGoal)) {
 		found := tr.findBehind(toGoal[goal])
-		if !found.Whole() {
-			miss(phrase.Either(found.Local, "a process that cannot be seen", "another machine"))
-		}
-		tr.include(found)
+		tr.includeBehind(proxy, found)
 		if found.Proxy != "" || toGoal[goal].Peer == 0 {
 			byGoal[goal] = nil // what happens within a container or on another machine is out of sight
 		}
 		tr.follow(found.PID(), byGoal[goal])
 	}
+}
+
+const unseenGoal = "something that cannot be seen"
+
+// loseSight notes where a proxy passes the traffic on to, if that is not among the known processes.
+func (tr *tracer) loseSight(proxy Program, where string) {
+	why := fmt.Sprintf("%s passes the traffic on to %s", cmp.Or(proxy.Name, "a hidden process"), where)
+	tr.chain.Further.Missing = cmp.Or(tr.chain.Further.Missing, why)
+}
+
+// includeBehind adds what was found at a goal of a proxy.
+func (tr *tracer) includeBehind(proxy Program, found Set) {
+	if !found.Whole() {
+		tr.loseSight(proxy, phrase.Either(found.Local, "a process that cannot be seen", "another machine"))
+	}
+	tr.include(found)
 }
 
 // findBehind returns the processes at the far end of a connection.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/pprof/profile"
+	"golang.org/x/sys/unix"
 
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
@@ -223,5 +224,23 @@ func TestFunctionsOfAContainer(t *testing.T) {
 		return strings.HasSuffix(f.Name, ".readLoop") && strings.HasSuffix(f.Filename, "server/client.go")
 	}) {
 		t.Errorf("none of %d functions is readLoop in client.go: %v", len(p.Function), r.AllFindings())
+	}
+}
+
+func TestLogOfAServerIsCounted(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	dir := t.TempDir()
+	if fs := new(unix.Statfs_t); unix.Statfs(dir, fs) != nil || fs.Type == unix.TMPFS_MAGIC {
+		racetest.Missing(t, "a TMPDIR on a disk")
+	}
+	log := filepath.Join(dir, "log")
+	server := servertest.Start(t, "nats", servertest.Options{Config: fmt.Sprintf("trace: true\nlog_file: %q", log)})
+	r := runOnPath(t, server.Flags(), []string{"--total", "2000", "--warmup", "10"})
+	file, err := os.Stat(log)
+	must(t, err)
+	// A page that the kernel has written back meanwhile counts again.
+	if got := optional.OrZero(optional.OrZero(optional.OrZero(r.Activity).Server).WrittenBytes); got < file.Size()*9/10 || got > file.Size()*3/2 {
+		t.Errorf("the record has %d bytes, and the log %d", got, file.Size())
 	}
 }

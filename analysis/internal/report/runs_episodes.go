@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/judge/causes"
 	"felix/internal/judge/explain"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/explained"
@@ -18,6 +19,9 @@ const shownEpisodes, listedEpisodes = 5, 100
 func (run *Run) addEpisodes(r *runrecord.Record, episodes []runrecord.Episode) {
 	if len(episodes) > 0 {
 		run.Summary = append(run.Summary, asSentence(withSymbols(explained.EpisodesSentence(r))))
+	}
+	if text := causes.FileWrites(r); text != "" {
+		run.Summary = append(run.Summary, asSentence(text))
 	}
 	for _, d := range r.Drift {
 		run.Summary = append(run.Summary, asSentence("drift: "+withSymbols(episodetext.Drift(d))))

@@ -42,6 +42,9 @@ type ProgramActivity struct {
 	Waits []Wait `json:"waits,omitempty"`
 	// StoppedNs is the estimated time on the clock for which a signal, a debugger or a cgroup held the server.
 	StoppedNs int64 `json:"stopped_ns,omitempty"`
+	// WrittenBytes is what the processes of the server wrote to files, in whole pages. It is missing for a server of another user,
+	// and after a restart.
+	WrittenBytes *int64 `json:"written_bytes,omitempty"`
 }
 
 // Thread is the Activity of one thread.

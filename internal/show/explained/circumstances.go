@@ -144,3 +144,14 @@ func tallySentence(t *explain.EpisodeTally) string {
 	}
 	return strings.Join(parts, "; ")
 }
+
+// fileSentences says how much the server of a side wrote to files, where that stands out.
+func fileSentences(c *explain.Case) (lines []string) {
+	names, t := []string{c.Base, c.Head}, optional.OrZero(c.Trials)
+	for side, trials := range [][]*runrecord.Record{t.Base, t.Head} {
+		if text := causes.FileWrites(trials...); text != "" {
+			lines = append(lines, names[side]+": "+text)
+		}
+	}
+	return lines
+}

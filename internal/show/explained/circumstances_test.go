@@ -27,3 +27,18 @@ func TestLimitsOfASideAreNamed(t *testing.T) {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
+
+func TestWritesOfASideAreNamed(t *testing.T) {
+	wrote := func(bytes int64) *runrecord.Record {
+		return &runrecord.Record{
+			Rates: runrecord.Rates{WindowNs: 2e9, RunBytes: 1e6}, Activity: &runrecord.Activity{Server: &runrecord.ProgramActivity{WrittenBytes: &bytes}},
+		}
+	}
+	c := explain.Case{Base: "old", Head: "new", Trials: &explain.Trials{
+		Base: []*runrecord.Record{wrote(4096), {}}, Head: []*runrecord.Record{wrote(8e6), wrote(0), wrote(12e6)},
+	}}
+	want := []string{"new: in 2 of 3 trials, the server wrote a median of 10 MB to files (5 MB/s), for 1 MB of payload"}
+	if diff := cmp.Diff(want, fileSentences(&c)); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}

@@ -71,6 +71,7 @@ func resultParagraphs(c *explain.Case) []Paragraph {
 		{partsLabel, partSentences(c)},
 		limitsParagraph(c),
 		{episodesLabel, episodeSentences(c)},
+		{"files", fileSentences(c)},
 		{"needs", needSentences(c)},
 		{"differs", firstFew(c.TellingDifferences(), (*explain.Difference).String)},
 		{switchesLabel, firstFew(tellingSwitches(c), switchesSentence)},

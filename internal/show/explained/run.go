@@ -45,6 +45,7 @@ func runParagraphs(run *explain.Run, c *explain.Case) []Paragraph {
 	}
 	drift := phrase.Each(run.Drift, episodetext.Drift)
 	paragraphs = append(paragraphs,
+		Paragraph{"files", slices.Collect(strings.Lines(causes.FileWrites(run.Record)))},
 		Paragraph{"drift", drift},
 		Paragraph{"memory", slices.Collect(strings.Lines(episodetext.Memory(run.Record)))},
 		Paragraph{"over time", slices.Collect(strings.Lines(episodetext.Latency(run.Record)))},

@@ -49,6 +49,7 @@ func printStatistics(w io.Writer, trials []*runrecord.Record, verbose bool) {
 	if len(valid) > 0 {
 		summary.PrintSize(p, valid...)
 		summary.PrintNetwork(p, valid...)
+		summary.PrintFileWrites(p, valid...)
 		summary.PrintThreads(p, valid...)
 		summary.PrintSettings(p, &valid[0].Case.Case, valid[0].Config)
 	}

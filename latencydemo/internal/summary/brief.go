@@ -47,7 +47,8 @@ func (s *summary) brief() {
 		s.missingRanges(maxMissingRanges)
 		s.briefTenants()
 		s.Weigh(display.Detail, s.briefStages)
-		s.Weigh(display.Essential, func() { PrintNetwork(s.Page, s.run) }, s.heldBack, s.writeTrace)
+		s.Weigh(display.Essential, func() { PrintNetwork(s.Page, s.run) }, s.heldBack, s.writeTrace,
+			func() { PrintFileWrites(s.Page, s.run) })
 	}
 	s.briefWarnings()
 	s.Weigh(display.Essential, s.briefCase, s.sharedFrames, func() { PrintSettings(s.Page, &s.run.Case.Case, s.run.Config) },

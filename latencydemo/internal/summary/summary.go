@@ -74,6 +74,7 @@ func (s *summary) details() {
 	s.writeTrace()
 	s.link()
 	s.cost()
+	PrintFileWrites(s.Page, s.run)
 	PrintThreads(s.Page, s.run)
 	s.topFunctions()
 	s.phases()

@@ -47,6 +47,8 @@ func (j *job) wholeServer(rates *runrecord.Rates) *runrecord.ProgramActivity {
 	a := &runrecord.ProgramActivity{
 		Pid: all.Pid, CPUs: all.CPUs, RunQueueNs: all.RunQueueNs, Threads: own.Threads, Looks: own.Looks, Waits: own.Waits,
 		RunNs: max(all.RunNs, j.LocalServer.CPUNs), // which includes the threads that have ended
+
+		WrittenBytes: seen.WrittenBytes,
 	}
 	for i := range j.Readings {
 		a.StoppedNs += j.Readings[i].Waited.StoppedNs

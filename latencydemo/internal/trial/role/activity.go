@@ -11,6 +11,8 @@ type Activity struct {
 	Server  Program   // without processes, unless all of them were seen
 	Clients []Program // one for each process that the rank has started
 
+	WrittenBytes *int64 // by Server, to files; nil if it is unknown
+
 	Chain   []ChainProgram // empty unless the messages pass through several programs
 	Busiest OtherProgram   // zero if none was seen
 }

@@ -12,12 +12,13 @@ import (
 type activityWatch struct {
 	server, clients, ours []int
 	before                meters.Activity
+	written               meters.FileWrites // by the server
 	census                meters.Census
 	held                  []*meters.Held // by each program of the server's chain
 }
 
 func (w *activityWatch) start() {
-	w.census = meters.TakeCensus()
+	w.census, w.written = meters.TakeCensus(), meters.ReadFileWrites(w.server)
 	w.before = meters.ReadActivity(slices.Concat(w.server, w.clients))
 }
 
@@ -38,7 +39,7 @@ func (s *Sampler) Activity() (a role.Activity) {
 		return a
 	}
 	if s.nodes.Set.Whole() {
-		a.Server = program(server...)
+		a.Server, a.WrittenBytes = program(server...), meters.ReadFileWrites(server).Since(w.written)
 	} else if len(a.Chain) == 0 {
 		server = nil
 	}

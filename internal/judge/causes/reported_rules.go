@@ -146,7 +146,7 @@ func (c reportedCounter) read(o *Observed, s Span) (largest reading) {
 // readPauses notes for how long a node has paused the publishers within a stall. That is a cause however usual it is.
 func (t *Signals) readPauses() {
 	for node := range t.observed.Reports {
-		if node < len(t.Reported) && t.Reported[node].PausedNs == 0 && t.Reported[node].SlowReader == "" { // see WithOwnPauses
+		if node < len(t.Reported) && t.Reported[node].PausedNs == 0 && t.Reported[node].SlowReader == "" { // they were not ours
 			continue
 		}
 		ns, length := t.observed.reportedIn(t.span, node, reportedPausedNs)
@@ -242,13 +242,16 @@ func expiring(t *Signals) *evidence {
 	return seen(expiryAdvice, "it removes expired keys for %s of the time%s", percent(t.expiry.rate), byItsReport)
 }
 
+// ShortestPause is the least by which a pause for a slow subscriber delays a message. That of nats-server lasts twice as long.
+const ShortestPause = ms
+
 // pausedForReader names another program's subscriber for which the server holds our publishers back. The server counts the pauses, and
 // their length is an estimate. It is too long where a subscriber only waits for a CPU, and then catches up at once.
 func pausedForReader(t *Signals) *evidence {
 	share := t.pausedNs / t.ns / float64(max(1, min(t.Case.PubConns, t.Case.Publishers)))
 	explains := t.explains(share * t.ns)
 	if t.scope != stall && !t.ofRate {
-		explains = t.medianNs >= float64(shortestPause) && t.partOfResult(share) >= most
+		explains = t.medianNs >= float64(ShortestPause) && t.partOfResult(share) >= most
 	}
 	if t.pausedNs == 0 || !explains || t.scope != stall && (t.serverLoad().load() >= usedUp || t.machineFull()) {
 		return nil

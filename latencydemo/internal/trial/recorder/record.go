@@ -8,11 +8,11 @@ import (
 	"slices"
 
 	"felix/internal/felix/transport"
-	"felix/internal/judge/causes"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/small/optional"
+	"felix/latencydemo/internal/trial/asking"
 	"felix/latencydemo/internal/trial/observe"
 	"felix/latencydemo/internal/trial/runplan"
 )
@@ -81,7 +81,7 @@ func (j *job) record() *runrecord.Record {
 	r.Processes, j.reportedSamples = j.processes()
 	r.Checkpoints, r.Wakeups = j.checkpoints(), j.wakeups()
 	r.Activity, r.ServerSet = j.activity(&r.Rates), j.serverSet(&r.Rates)
-	r.Reported, r.ServerMemory, r.ServerLimits = causes.WithOwnPauses(j.Story.Nodes, r), j.ServerMemory, j.serverLimits()
+	r.Reported, r.ServerMemory, r.ServerLimits = asking.WithOwnPauses(j.Story.Nodes, r), j.ServerMemory, j.serverLimits()
 	r.SubscriptionDelay = optional.NonZero(optional.OrZero(j.Results.Subs).SubscriptionDelay)
 	r.OwnDelays, j.CountedDelays = j.ownDelays(r)
 

@@ -56,7 +56,7 @@ func ParseLimit(text string) (Limit, error) {
 	}
 	var firstErr error
 	for _, m := range metrics { // the unit of the value chooses between bytes and messages
-		bound, err := parseValue(m, value)
+		bound, err := ParseValue(m, value)
 		if err == nil {
 			l := Limit{Text: text, Metric: m, Bound: bound, Where: strings.Fields(where)}
 			return l, l.Check()
@@ -66,8 +66,8 @@ func ParseLimit(text string) (Limit, error) {
 	return Limit{}, firstErr
 }
 
-// parseValue parses a value of the metric, and returns it in the metric's unit.
-func parseValue(m runrecord.Metric, text string) (float64, error) {
+// ParseValue parses a value of the metric, and returns it in the metric's unit.
+func ParseValue(m runrecord.Metric, text string) (float64, error) {
 	switch unit := m.Unit(); unit {
 	case "ns":
 		d, err := quantity.ParseDuration(text)

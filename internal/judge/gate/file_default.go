@@ -26,6 +26,7 @@ func inheritedBy(root *yaml.Node) (d draft, err error) {
 	common := verdict.Margin{Fail: verdict.DefaultFailMargin, Pass: verdict.DefaultPassMargin}
 	d.FailMargin, d.PassMargin = nil, nil // they are those of common, and give way to the one that a file names
 	d.inheritedMargins, err = parseMargins(&d.Margins, common, nil)
+	d.Margins = yaml.Node{} // or they would count as the user's
 	return d, err
 }
 

@@ -9,6 +9,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"felix/internal/judge/absolute"
+	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 )
@@ -21,15 +22,21 @@ func metricOf(name string) runrecord.Metric {
 	return runrecord.Metric(name)
 }
 
-// margin is the YAML form of a verdict.Margin: {fail: 20%, pass: 30%}, either of them, or one share for both.
+// margin is the YAML form of a verdict.Margin: {fail: 20%, pass: 30%}, either of them, or one share for both. It may have
+// a floor.
 type margin struct {
-	Fail *share `yaml:"fail"`
-	Pass *share `yaml:"pass"`
+	Fail  *share  `yaml:"fail"`
+	Pass  *share  `yaml:"pass"`
+	Floor *string `yaml:"floor"`
 }
 
 // parseMargins reads the value of the key margins. A margin that is left out is the inherited one or else that of the gate,
-// as far as the other allows.
+// as far as the other allows. No inherited margin is stricter than that of the gate.
 func parseMargins(n *yaml.Node, gate verdict.Margin, inherited verdict.Margins) (verdict.Margins, error) {
+	inherited = maps.Clone(inherited)
+	for m, ours := range inherited {
+		inherited[m] = ours.AtLeast(gate)
+	}
 	if n.IsZero() || n.Tag == "!!null" {
 		return inherited, nil
 	}
@@ -43,7 +50,7 @@ func parseMargins(n *yaml.Node, gate verdict.Margin, inherited verdict.Margins) 
 		if err != nil {
 			return nil, fmt.Errorf("line %d: margins: %w", name.Line, err)
 		}
-		own, err := parseMargin(value, cmp.Or(inherited[metrics[0]], gate))
+		own, err := parseMargin(value, metrics, cmp.Or(inherited[metrics[0]], gate))
 		if err != nil {
 			return nil, err
 		}
@@ -60,7 +67,7 @@ func parseMargins(n *yaml.Node, gate verdict.Margin, inherited verdict.Margins) 
 	return all, nil
 }
 
-func parseMargin(n *yaml.Node, gate verdict.Margin) (verdict.Margin, error) {
+func parseMargin(n *yaml.Node, metrics []runrecord.Metric, gate verdict.Margin) (verdict.Margin, error) {
 	var m margin
 	var err error
 	if n.Kind == yaml.ScalarNode {
@@ -72,10 +79,21 @@ func parseMargin(n *yaml.Node, gate verdict.Margin) (verdict.Margin, error) {
 	switch {
 	case err != nil:
 		return verdict.Margin{}, err
-	case m.Fail == nil && m.Pass == nil:
+	case m == margin{}:
 		return verdict.Margin{}, fmt.Errorf("line %d: margins: want a share such as 20%%, or fail and pass", n.Line)
+	case m.Floor == nil:
+		return m.over(gate), nil
+	case len(metrics) > 1:
+		return verdict.Margin{}, fmt.Errorf("line %d: margins: a floor has one unit: name %s or %s", n.Line, metrics[0], metrics[1])
 	}
-	return m.over(gate), nil
+	own := m.over(gate)
+	if own.Floor, err = absolute.ParseValue(metrics[0], *m.Floor); err != nil {
+		return own, fmt.Errorf("line %d: floor %q: %w", n.Line, *m.Floor, err)
+	}
+	if !stat.Positive(own.Floor) {
+		return own, fmt.Errorf("line %d: floor %q: want more than 0", n.Line, *m.Floor)
+	}
+	return own, nil
 }
 
 // over completes m from other margins. One that is taken from them gives way, so that the pass margin is never the smaller.

@@ -27,7 +27,7 @@ func TestMarginsAndLimits(t *testing.T) {
 	got, err := specOf(`
 metrics: [p99, CPU]
 margins:
-  p99: {fail: 20%, pass: 0.3}
+  p99: {fail: 20%, pass: 0.3, floor: 5 ms}
   RSS: 25 %
   p50_ns: {fail: 15%}
   cpu: {pass: 4%}
@@ -43,7 +43,7 @@ limits:
 		Now: now, Metrics: []runrecord.Metric{runrecord.P99, runrecord.CPUSecondsPerGB},
 		FailMargin: verdict.DefaultFailMargin, PassMargin: verdict.DefaultPassMargin,
 		Margins: verdict.Margins{
-			runrecord.P99: {Fail: 0.2, Pass: 0.3}, runrecord.PeakRSSBytes: {Fail: 0.25, Pass: 0.25},
+			runrecord.P99: {Fail: 0.2, Pass: 0.3, Floor: 5e6}, runrecord.PeakRSSBytes: {Fail: 0.25, Pass: 0.25},
 			runrecord.P50: {Fail: 0.15, Pass: 0.15}, runrecord.CPUSecondsPerGB: {Fail: 0.04, Pass: 0.04},
 		},
 		Retire: true,
@@ -72,6 +72,10 @@ func TestBadMarginsAndLimits(t *testing.T) {
 		"margins: {p99: {fial: 3%}}":             "nearest: fail",
 		"margins: {p99: {fail: 30%, pass: 20%}}": "fail <= pass",
 		"margins: {p99: 20%, p99_ns: 30%}":       "twice",
+		"margins: {p99: {floor: 5}}":             `floor "5"`,
+		"margins: {p99: {floor: 5MB}}":           `floor "5MB"`,
+		"margins: {p99: {floor: 0s}}":            "more than 0",
+		"margins: {delivered: {floor: 5MB/s}}":   "one unit",
 		"limits: [p99 5ms]":                      "as in p99 < 5ms",
 		"limits: [p99 < 5]":                      `limit "p99 < 5"`,
 		"limits: [p99 < 0]":                      "above 0",

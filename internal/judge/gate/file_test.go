@@ -131,8 +131,22 @@ waivers: [{metric: p50_ns, cell: c, ceiling: 0.3, reason: known, expiry: 2027-01
 
 func TestFileWithoutGridsChangesTheDefault(t *testing.T) {
 	for text, change := range map[string]func(*gate.File){
-		"on_inconclusive: fail":       func(g *gate.File) { g.Spec.Inconclusive = verdict.FailInconclusive },
-		"fail_margin: 15%":            func(g *gate.File) { g.Spec.FailMargin, g.Spec.PassMargin = 0.15, 0.15 },
+		"on_inconclusive: fail": func(g *gate.File) { g.Spec.Inconclusive = verdict.FailInconclusive },
+		"fail_margin: 15%":      func(g *gate.File) { g.Spec.FailMargin, g.Spec.PassMargin = 0.15, 0.15 },
+		"fail_margin: 50%": func(g *gate.File) {
+			g.Spec.FailMargin, g.Spec.PassMargin = 0.5, 0.5
+			for m := range g.Spec.Margins {
+				g.Spec.Margins[m] = verdict.Margin{Fail: 0.5, Pass: 0.5}
+			}
+		},
+		"pass_margin: 50%\nmargins: {p99: 10%, rss: {floor: 8MB}}": func(g *gate.File) {
+			g.Spec.PassMargin = 0.5
+			for m := range g.Spec.Margins {
+				g.Spec.Margins[m] = verdict.Margin{Fail: 0.2, Pass: 0.5}
+			}
+			g.Spec.Margins[runrecord.P99] = verdict.Margin{Fail: 0.1, Pass: 0.1}
+			g.Spec.Margins[runrecord.PeakRSSBytes] = verdict.Margin{Fail: 0.2, Pass: 0.5, Floor: 8e6}
+		},
 		"fail_margin: 8%":             func(g *gate.File) { g.Spec.FailMargin = 0.08 },
 		"pass_margin: 3%":             func(g *gate.File) { g.Spec.FailMargin, g.Spec.PassMargin = 0.03, 0.03 },
 		"memory: false":               func(g *gate.File) { g.Spec.Memory = false },

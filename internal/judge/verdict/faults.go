@@ -154,7 +154,8 @@ func findOutliers(s *Spec, c *pairing.PairedCase) (f Fault, found bool) {
 		if len(base) < outlierWitnesses {
 			continue
 		}
-		limit := min(slices.Min(base), bestOfHead) / outlierFactor
+		tolerated := s.marginIn(c.Case.Key, m).slowest(m, m.Speed(slices.Min(base)))
+		limit := min(min(slices.Min(base), bestOfHead)/outlierFactor, tolerated)
 		if f, found = countFaults(c, func(r *runrecord.Record) bool { v, known := speed(r); return known && v < limit }); found {
 			f.Metric, f.Limit = m, m.Speed(limit)
 			return f, true

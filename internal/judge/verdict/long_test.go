@@ -270,3 +270,14 @@ func TestLongCaseSimulated(t *testing.T) {
 		})
 	}
 }
+
+func TestLongCaseKeepsAWiderMarginOfTheUser(t *testing.T) {
+	spec := thoroughSpec(t)
+	spec.FailMargin, spec.PassMargin = 4, 5
+	g := addLong(&spec).Each(func(_ int, p *pairing.Pair) {
+		leaks.set(p.Base)
+		life{mb: 3.5}.set(p.Head)
+	})
+	v, _ := drive(t, spec, append(quiet(ratios{}).Cases[:1], g.Cases...))
+	outcome(t, v, verdict.Pass)
+}

@@ -10,18 +10,46 @@ import (
 
 	"felix/internal/judge/absolute"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/phrase"
 )
 
 // Margin holds the two margins of a metric, as Spec.FailMargin and Spec.PassMargin do for all others.
 type Margin struct {
 	Fail float64 `json:"fail"`
 	Pass float64 `json:"pass"`
+	// Floor is the amount, in the unit of the metric, by which head must also be worse to fail. It is 0 if the user gives none.
+	Floor float64 `json:"floor,omitempty"`
+}
+
+// AtLeast returns m with neither margin below that of least.
+func (m Margin) AtLeast(least Margin) Margin {
+	return Margin{Fail: max(m.Fail, least.Fail), Pass: max(m.Pass, least.Pass), Floor: m.Floor}
+}
+
+// forResult applies m.Floor to the figures of r. A margin is a share of base, or for a rate of head.
+func (m Margin) forResult(r *MetricResult) Margin {
+	size := r.Base
+	if r.Metric.HigherIsBetter() {
+		size = r.Head
+	}
+	if m.Floor > 0 && size > 0 {
+		return m.aboveFloor(m.Floor, size)
+	}
+	return m
 }
 
 // aboveFloor moves both margins up until the fail margin of a figure of this size is at least floor.
 func (m Margin) aboveFloor(floor, size float64) Margin {
 	lacking := max(0, floor/size-m.Fail)
 	return Margin{Fail: m.Fail + lacking, Pass: m.Pass + lacking}
+}
+
+// slowest returns the least speed of a metric that is within the fail margin or the floor of a figure of base.
+func (m Margin) slowest(metric runrecord.Metric, base float64) float64 {
+	if metric.HigherIsBetter() {
+		return min(base/(1+m.Fail), base-m.Floor)
+	}
+	return metric.Speed(max(base*(1+m.Fail), base+m.Floor))
 }
 
 // Margins holds the metrics that have margins of their own.
@@ -56,7 +84,11 @@ func (ms Margins) String() string {
 	var parts []string
 	for _, m := range runrecord.Metrics() {
 		if own, ok := ms[m]; ok {
-			parts = append(parts, fmt.Sprintf("%s %s and %s", m.Label(), percent(own.Fail), percent(own.Pass)))
+			part := fmt.Sprintf("%s %s and %s", m.Label(), percent(own.Fail), percent(own.Pass))
+			if own.Floor > 0 {
+				part += " with a floor of " + phrase.Quantity(m.Unit(), own.Floor)
+			}
+			parts = append(parts, part)
 		}
 	}
 	return strings.Join(slices.Compact(parts), ", ") // the two delivered rates share a label

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"felix/internal/judge/pairing"
+	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
 )
@@ -41,15 +42,15 @@ func (s *Spec) marginOf(e *examinedCase, m runrecord.Metric) Margin {
 	if !e.isScout {
 		return s.marginIn(e.paired.Case.Key, m)
 	}
-	if e.isLong {
-		return watchedMargin
-	}
 	own, ok := s.Margins[m]
 	if !ok {
 		own = Margin{Fail: s.FailMargin, Pass: s.PassMargin}
 	}
+	if e.isLong {
+		return own.AtLeast(watchedMargin)
+	}
 	fail, pass := leastScoutMargins(&e.paired.Case.Case, m)
-	return Margin{Fail: max(own.Fail, fail), Pass: max(own.Pass, pass)}
+	return own.AtLeast(Margin{Fail: fail, Pass: pass})
 }
 
 // bearingEvidence returns the cases whose faults and anomalies count.
@@ -114,6 +115,13 @@ func (j *judge) isSeen(e *examinedCase, pv *pairedValues) bool {
 
 func (s *Spec) mayHideWorse(e *examinedCase, m runrecord.Metric) bool {
 	margin := s.marginOf(e, m)
+	var ofBase []float64
+	for _, p := range e.validPairs {
+		ofBase = append(ofBase, m.Value(p.Base))
+	}
+	if size := stat.Median(ofBase); size > 0 {
+		margin = margin.aboveFloor(margin.Floor, size)
+	}
 	if w := waiverOf(s, e.paired.Name, m); w != nil {
 		margin = w.widen(margin)
 	}

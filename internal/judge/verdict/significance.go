@@ -120,7 +120,11 @@ func (s *Spec) testMetric(e *examinedCase, pv *pairedValues) MetricResult {
 	// A noise floor is the noise of one pair. It raises only the fail margin, and the less the more pairs there are.
 	margin, floor := s.marginOf(e, pv.metric), s.NoiseFloor.At(pv.caseName, pv.metric)
 	if r.Watched {
-		margin = Margin{Fail: max(margin.Fail, watchedMargin.Fail), Pass: max(margin.Pass, watchedMargin.Pass)}
+		margin = margin.AtLeast(watchedMargin)
+	}
+	if margin.Floor > 0 { // in place of ours
+		margin = margin.forResult(&r)
+	} else if r.Watched {
 		margin = margin.aboveFloor(pv.metric.Info().Floor, min(r.Base, r.Head))
 	} else if pv.metric == runrecord.PeakRSSBytes && !r.WithoutFiles && r.Pairs > 0 {
 		margin = margin.aboveFloor(RSSFloorBytes, r.Base)

@@ -42,7 +42,7 @@ func (s *Spec) compareSlowTrials(e *examinedCase, cases int, ended bool) SlowMod
 	const minPairs = 8 // fewer trials show no pattern
 	metric := e.mainMetric()
 	values := valuesOf(e, metric)
-	slow := pairing.CountSlow(&values.Values, metric)
+	slow := s.beyondMargin(e, pairing.CountSlow(&values.Values, metric), metric)
 	r := SlowModeResult{
 		Case:       e.paired.Name,
 		Metric:     metric,
@@ -61,6 +61,27 @@ func (s *Spec) compareSlowTrials(e *examinedCase, cases int, ended bool) SlowMod
 	atStop := s.mayStop(len(e.pairs), ended)
 	r.Regression = r.Judged && atStop && float64(r.P)*float64(cases*chances) <= slowModesOfAlpha*s.Alpha
 	return r
+}
+
+// beyondMargin leaves out the slow trials that the user tolerates, if the fail margin or its floor is wider than what counts as slow.
+func (s *Spec) beyondMargin(e *examinedCase, slow pairing.SlowTrials, m runrecord.Metric) pairing.SlowTrials {
+	const slowBy = 0.5 // see pairing.SlowTrials
+	margin := s.marginIn(e.paired.Case.Key, m)
+	if margin.Fail < slowBy && margin.Floor == 0 {
+		return slow
+	}
+	values := valuesOf(e, m)
+	tolerated, base, head := margin.slowest(m, values.Estimate().Base), 0, 0
+	for _, p := range e.validPairs {
+		if m.Speed(m.Value(p.Base)) < tolerated {
+			base++
+		}
+		if m.Speed(m.Value(p.Head)) < tolerated {
+			head++
+		}
+	}
+	slow.Base, slow.Head = min(slow.Base, base), min(slow.Head, head)
+	return slow
 }
 
 // BlindSpot says what the case with the fewest starts can have missed. It is empty unless v is a pass that rests on pairs.

@@ -126,7 +126,7 @@ func follow(s *Spec, total *pairedValues, commits []SweptCommit, armCase *pairin
 		values := valuesOf(&examined, total.metric)
 		change := Change{From: from.Arm, To: to.Arm, Result: values.untestedResult()}
 		r, others := &change.Result, float64(len(commits)-1)
-		margin := s.marginIn(values.key, r.Metric)
+		margin := s.marginIn(values.key, r.Metric).forResult(r)
 		r.FailMargin, r.PassMargin = margin.Fail, margin.Pass
 		if test := stat.NewSequence(values.Changes()); others*test.FarAbove(math.Log1p(r.FailMargin)) <= s.Alpha {
 			r.Outcome = Fail

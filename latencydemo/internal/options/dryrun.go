@@ -13,6 +13,8 @@ import (
 	"felix/internal/felix/settings"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/display"
+	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/summary"
 	"felix/latencydemo/internal/trial/runplan"
 )
@@ -55,7 +57,7 @@ func printPlan(w io.Writer, p *runplan.Plan) {
 		fmt.Fprintf(w, "warning    %s\n", text)
 	}
 	if p.Case.System != workload.SystemFelix { // the settings of our own broker do not apply
-		printSystemSettings(w, described.Config.System)
+		printSystemSettings(w, described.Config.System, p.Description.Settings)
 		return
 	}
 	if p.Case.Probe != workload.ProbeNone {
@@ -67,10 +69,18 @@ func printPlan(w io.Writer, p *runplan.Plan) {
 // settingFormat formats the section, key, value and source of a setting.
 const settingFormat = "%-10s %s = %v  (%s)\n"
 
-// printSystemSettings prints the settings of a third-party messaging system.
-func printSystemSettings(w io.Writer, values map[string]runrecord.Setting) {
+// printSystemSettings prints the settings of a third-party messaging system, each with its meaning and its choices.
+func printSystemSettings(w io.Writer, values map[string]runrecord.Setting, meanings map[string]driver.Setting) {
+	const indent = "             "
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		fmt.Fprintf(w, settingFormat, "system", key, values[key].Value, values[key].From)
+		help := meanings[key].Help
+		if choices := meanings[key].Values; len(choices) > 0 {
+			help = strings.TrimSpace(help + " [" + strings.Join(choices, "|") + "]")
+		}
+		if help != "" {
+			fmt.Fprintln(w, strings.Join(display.Wrap(indent+help, display.Columns, indent), "\n"))
+		}
 	}
 }
 

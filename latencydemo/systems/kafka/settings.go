@@ -122,7 +122,7 @@ func (system) Settings() []driver.Setting {
 		{Name: setFetchBytes, Default: auto, Help: "what a consumer fetches of a partition at once; auto: at most 4MiB"},
 		{Name: setFetchTotal, Default: auto, Help: "what a consumer fetches of a broker at once; auto: as of a partition"},
 		{Name: setFetchMin, Default: "1", Help: "bytes for which a broker waits before it answers a fetch"},
-		{Name: setFetchWait, Default: "500ms", Help: "how long a broker waits for them"},
+		{Name: setFetchWait, Default: "500ms", Help: "how long a broker waits for fetch_min bytes"},
 		{
 			Name: setIsolation, Default: readUncommitted, FarEnd: readCommitted, Values: []string{readUncommitted, readCommitted},
 			Help: "what consumers see of transactions",

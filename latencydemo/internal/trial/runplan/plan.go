@@ -129,6 +129,8 @@ type Description struct {
 	// AnyBacklogLimits has those of them that a small backlog does not rule out: deadlines, and sizes that are only assumed.
 	AnyBacklogLimits map[string][]string
 	CutsOff          driver.Defect // see driver.Facts
+	// Settings explains those of Config.System that a user can set, by name.
+	Settings map[string]driver.Setting
 }
 
 // New validates s as far as that is possible without its system under test. The plan needs its Traits and a call of

@@ -76,6 +76,10 @@ func (o *otherSystem) Describe() {
 		Config:   runrecord.Config{System: o.settings(o.plan.Serve), Changed: o.changed(), Sockets: []runrecord.Socket{}},
 		Promise:  new(o.promise),
 		Versions: o.versions(),
+		Settings: map[string]driver.Setting{},
+	}
+	for _, s := range o.allSettings() {
+		o.plan.Description.Settings[s.Name] = s
 	}
 	o.plan.Description.ReaderLimits, o.plan.Description.AnyBacklogLimits = o.readerLimits()
 	o.plan.Description.CutsOff = optional.OrZero(o.facts).CutsOff
@@ -252,6 +256,11 @@ func (o *otherSystem) subscribersAt(ctx context.Context, t *driver.Trial, a *rol
 	return subs, o.connectError(a, err)
 }
 
+// allSettings returns the driver's own settings, and those that the bench adds.
+func (o *otherSystem) allSettings() []driver.Setting {
+	return append(slices.Concat(o.system.Settings(), driver.SharedSettings(o.system)), tlsSetting)
+}
+
 // settings returns the value and the source of each of the system's settings, for the trial's record.
 func (o *otherSystem) settings(serve runplan.Serve) map[string]runrecord.Setting {
 	records := map[string]runrecord.Setting{}
@@ -261,7 +270,7 @@ func (o *otherSystem) settings(serve runplan.Serve) map[string]runrecord.Setting
 			records[name] = runrecord.Setting{From: "unknown"}
 		}
 	}
-	for _, s := range append(slices.Concat(o.system.Settings(), driver.SharedSettings(o.system)), tlsSetting) {
+	for _, s := range o.allSettings() {
 		from := o.sourceOf(s, serve)
 		told, asked := o.told()[s.Name]
 		_, givenByUser := o.trial.Case.SystemSet[s.Name]

@@ -173,7 +173,10 @@ func (t *path) Describe() {
 	d.Retention = driver.DefaultRetention(&t.plan.Case, near.Retention.Kept > 0 || far.Retention.Kept > 0)
 	d.Retention.MostBytes *= 2 // for both ends
 	d.Retention.FillsHeap = near.Retention.FillsHeap || far.Retention.FillsHeap
+	d.Settings = map[string]driver.Setting{}
+	maps.Copy(d.Settings, near.Settings)
 	for name, setting := range far.Config.System {
+		d.Settings[runrecord.FarSettingPrefix+name] = far.Settings[name]
 		d.Config.System[runrecord.FarSettingPrefix+name] = setting
 	}
 	t.plan.Description, t.plan.Lossless = d, runrecord.LosslessNo

@@ -77,7 +77,7 @@ func (o *claimOptions) flagSet() *pflag.FlagSet {
 	f.StringVar((*string)(&o.choice.Metric), "metric", "",
 		"the metric, as p99_ns (default: the main one of the case)")
 	f.StringArrayVar(&o.choice.Words, "only", nil,
-		"the case with this `FACTOR=LEVEL`, or with this whole key; repeatable")
+		"the case with this `FACTOR=LEVELS`, or with this whole key; repeatable")
 	f.StringVar(&o.choice.Arms, "arms", "",
 		"of three or more arms, the two that are compared, as `FIX/BEFORE`")
 	f.StringVar(&o.resultsDir, "results", "results", "directory that holds the sessions")

@@ -241,11 +241,10 @@ func TestUnknownNames(t *testing.T) {
 	}
 }
 
-// In a case with a mix, the payload is the mean of the mix. So varying the payload has no effect, and Lint
-// must report that.
+// In a case with a mix, the payload is the mean of the mix. So a payload beside it is refused.
 func TestMixDecidesThePayload(t *testing.T) {
 	_, err := presets.ParseGrid("g.yml", []byte("why: w\nblocks:\n  - base: {payload_mix: '100:50%,200:50%'}\n    factors: {payload: [64, 128]}"))
-	if err == nil || !strings.Contains(err.Error(), "occurs twice") {
+	if err == nil || !strings.Contains(err.Error(), "--payload cannot be used with --payload-mix") {
 		t.Errorf("two payloads with one mix = %v", err)
 	}
 }

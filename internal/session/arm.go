@@ -1,17 +1,20 @@
 package session
 
 import (
+	"maps"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
 
+	"felix/internal/cli"
 	"felix/internal/machine/lock"
 	"felix/internal/machine/sentinel"
 	"felix/internal/plan/deployment"
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/phrase"
 )
 
 // Arm is something to measure: a build of latencydemo with its environment and its workloads. A comparison has
@@ -55,6 +58,28 @@ func (a *Arm) Environ(ofSession ...string) []string {
 		name, _, _ := strings.Cut(variable, "=")
 		return slices.Contains(a.without, name)
 	})
+}
+
+// environOf returns Environ with the variables of a case.
+func (a *Arm) environOf(c *workload.PlannedCase, ofSession ...string) []string {
+	return a.Environ(slices.Concat(ofSession, phrase.Assignments(c.Env))...)
+}
+
+// recordedEnv returns the variables of a record of c: those that are known to matter, and all that the case sets.
+func (a *Arm) recordedEnv(c *workload.PlannedCase) map[string]string {
+	env := runrecord.MeasuredEnv(a.environOf(c))
+	maps.Copy(env, c.Env)
+	return env
+}
+
+// checkVariables returns an error if the arm would override a variable of the case, whose name would then be wrong.
+func (a *Arm) checkVariables(c *workload.PlannedCase) error {
+	for _, variable := range a.Env {
+		if name, _, _ := strings.Cut(variable, "="); c.Env[name] != "" {
+			return cli.Usagef("set it in the grid or by a flag", "case %q: %s%s is set twice", c.Name, workload.VariablePrefix, name)
+		}
+	}
+	return nil
 }
 
 // targetArgs returns the flags that name the server of a case.

@@ -88,6 +88,9 @@ func (a *Arm) planAllCases(ctx context.Context, checked func(caseIndex int, err 
 
 // plan dry-runs the arm's latencydemo for one case and returns the resulting plan.
 func (a *Arm) plan(ctx context.Context, c *workload.PlannedCase) (runrecord.Plan, error) {
+	if err := a.checkVariables(c); err != nil {
+		return runrecord.Plan{}, err
+	}
 	p, err := a.planWith(ctx, c, a.Target.Running())
 	if err != nil && a.Target.Serve != "" { // it may start what the built-in server cannot be, such as a cluster
 		return a.planWith(ctx, c, true)
@@ -102,7 +105,7 @@ func (a *Arm) planWith(ctx context.Context, c *workload.PlannedCase, namesTarget
 		args = append(args, a.targetArgs(c)...)
 	}
 	var p runrecord.Plan
-	stdout, stderr, err := builds.Query(ctx, a.Binary, a.Environ(wantComplaint), args...)
+	stdout, stderr, err := builds.Query(ctx, a.Binary, a.environOf(c, wantComplaint), args...)
 	if err == nil {
 		err = json.Unmarshal([]byte(stdout), &p)
 	}
@@ -151,7 +154,7 @@ func effectiveConfig(c *workload.PlannedCase, p *runrecord.Plan) string {
 	withoutSettings.TransportSet = nil
 
 	var b strings.Builder
-	fmt.Fprintln(&b, c.Sizes.Args())
+	fmt.Fprintln(&b, c.Sizes.Args(), c.Env)
 	fmt.Fprintln(&b, withoutSettings.Key())
 	sections := []map[string]runrecord.Setting{p.Config.Broker, p.Config.Client, p.Config.Transport}
 	for _, section := range sections {

@@ -64,7 +64,7 @@ func (s *Session) keepsServerOf(t Trial) bool {
 func shareServer(a, b *workload.PlannedCase) bool {
 	x, y := &a.Case, &b.Case
 	sameServer := x.System == y.System && x.Setup == y.Setup && x.CPUs == y.CPUs && x.Procs == y.Procs && maps.Equal(x.SystemSet, y.SystemSet)
-	return a == b || a.IsShortScout() && b.IsShortScout() && sameServer && CanKeepServer(y)
+	return a == b || a.IsShortScout() && b.IsShortScout() && sameServer && maps.Equal(a.Env, b.Env) && CanKeepServer(y)
 }
 
 // ServerSetUp estimates how long a server that stays up needs before its first trial of c.
@@ -151,7 +151,7 @@ func (s *Session) warmUp(k *keptServer, t Trial) error {
 	planned.Sizes = workload.Sizes{Duration: coldTime, AllowUndersized: true}
 	s.Say(fmt.Sprintf("warming %s up for %v", c.System, coldTime))
 	args := slices.Concat(t.Arm.flags(&planned, t.Slot.Trial), t.Arm.targetArgs(&planned))
-	p := &Process{Binary: t.Arm.Binary, Args: args, Env: t.Arm.Environ(), Timeout: s.timeout(t) + coldTime}
+	p := &Process{Binary: t.Arm.Binary, Args: args, Env: t.Arm.environOf(t.gridCase()), Timeout: s.timeout(t) + coldTime}
 	e, err := k.runTrial(s.Stop, p)
 	if err != nil || s.Stop.Soft.Err() != nil || e.Record != nil && e.Record.Valid {
 		return err
@@ -210,7 +210,7 @@ func (t *endedTrial) damage() error {
 func (s *Session) startServer(t Trial) (*keptServer, error) {
 	k := &keptServer{caseIndex: t.Case, block: t.Block, id: store.NewSessionID()}
 	k.args = slices.Concat(t.Arm.flags(t.gridCase(), t.Slot.Trial), t.Arm.targetArgs(t.gridCase()), []string{"--" + HoldFlag})
-	cmd := Process{Binary: t.Arm.Binary, Args: k.args, Env: t.Arm.Environ()}.command()
+	cmd := Process{Binary: t.Arm.Binary, Args: k.args, Env: t.Arm.environOf(t.gridCase())}.command()
 	cmd.Env = append(cmd.Env, wantFailure, wantComplaint)
 	lines, stdout := io.Pipe()
 	cmd.Stdout, cmd.Stderr = stdout, &k.printed
@@ -299,7 +299,7 @@ func (s *Session) check(a *Arm, failed func(endedTrial) error) error {
 		return nil
 	}
 	t := Trial{Arm: a, Slot: Slot{Trial: 1}, Attempt: 1, Attempts: 1}
-	p := Process{Binary: a.Binary, Args: t.processArgs([]string{"--" + CheckFlag}), Env: a.Environ(), Timeout: s.timeout(t)}
+	p := Process{Binary: a.Binary, Args: t.processArgs([]string{"--" + CheckFlag}), Env: a.environOf(t.gridCase()), Timeout: s.timeout(t)}
 	p.Env = append(p.Env, TrialsFollowEnv+"=1")
 	e, err := p.Run(s.Stop)
 	switch {

@@ -106,7 +106,7 @@ func (s *Session) checkSameEnvironment() error {
 		if d.Record.Error != nil { // possibly a placeholder for a trial that crashed without a record
 			continue
 		}
-		now := runrecord.MeasuredEnv(d.Arm.Environ())
+		now := d.Arm.recordedEnv(d.gridCase())
 		if diff := environmentDiff(d.Record.Env, now); diff != "" {
 			return cli.Usagef("restore the variable, or start a new session",
 				"an environment variable has changed since the session began: %s", diff)

@@ -86,7 +86,7 @@ func (s *Session) runProcess(t Trial, at place) (endedTrial, error) {
 		Args:    t.processArgs(at.flags),
 		Files:   at.files,
 		Out:     s.inFlightDir(t.Arm),
-		Env:     slices.Concat(t.Arm.Environ(s.Env...), s.lessons(t), loopsEnv(s.Arms), awakeEnv(s.Arms, t)),
+		Env:     slices.Concat(t.Arm.environOf(t.gridCase(), s.Env...), s.lessons(t), loopsEnv(s.Arms), awakeEnv(s.Arms, t)),
 		Timeout: s.timeout(t),
 		Overran: s.followOverruns(t),
 		Noticed: s.passOn,

@@ -3,6 +3,7 @@ package session
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
 	"strings"
 	"time"
@@ -44,6 +45,9 @@ func (s *Session) recordOf(t *endedTrial) (*runrecord.Record, error) {
 		r.ServerOutput = runrecord.ServersPart(excerpt(recordLines.ReplaceAll(t.Output, nil)))
 	}
 	r.Case.Key = planned.Key() // the case's key also names the varied sizes, which latencydemo does not know
+	if r.Env != nil {
+		maps.Copy(r.Env, planned.Env) // of which it records only some
+	}
 	t.setBuilds(r)
 	return r, nil
 }
@@ -113,7 +117,7 @@ func (s *Session) substitute(t *endedTrial, failure string) *runrecord.Record {
 
 	r.Command = t.process.Args
 	r.Rerun = runrecord.Rerun(t.process.Args)
-	r.Env = runrecord.MeasuredEnv(t.Arm.Environ())
+	r.Env = t.Arm.recordedEnv(t.gridCase())
 	r.Build = t.Arm.Build
 	r.Host = s.Stored.Host
 

@@ -164,6 +164,9 @@ func runCase(stop cli.Stops, o *options.Options, stdout, stderr io.Writer) int {
 	if o.SearchesCapacity() { // a trial of the search stands for it
 		o.Workload.Rate = design.FirstRate
 	}
+	if err := o.CheckGiven(); err != nil {
+		return exit.Fail(stderr, err)
+	}
 	plan, err := target.Resolve(o.Spec(recordedArgs, stderr))
 	if err != nil {
 		return exit.Fail(stderr, o.Blame(err))

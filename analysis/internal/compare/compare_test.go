@@ -378,6 +378,25 @@ func TestByArmOfSettings(t *testing.T) {
 	}
 }
 
+// A variable has both of its names, whether a grid or the user's shell has set it.
+func TestByVariable(t *testing.T) {
+	for _, ofGrid := range []bool{false, true} {
+		var all []*runrecord.Record
+		for _, level := range []string{"100", "10"} {
+			all = append(all, flood(100, func(r *runrecord.Record) {
+				if r.Env = map[string]string{"GOGC": level}; ofGrid {
+					r.Case.Key += " env.GOGC=" + level
+				}
+			}))
+		}
+		for _, factor := range []string{"GOGC", "env.GOGC"} {
+			if c, _, err := compare.Levels(side("", all), factor, ""); err != nil || len(c) != 1 || len(c[0].Rows) == 0 {
+				t.Errorf("by %s, of a grid %t: comparisons %+v, error %v; want one with rows", factor, ofGrid, c, err)
+			}
+		}
+	}
+}
+
 // The package had its own list of the sections of settings, which lacked those of other systems. So it claimed that such a
 // setting "does not vary in this session".
 func TestBySettingOfAnotherSystem(t *testing.T) {

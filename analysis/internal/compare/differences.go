@@ -105,7 +105,7 @@ func versionChanges(matched []Matched) []string {
 	return sentences
 }
 
-func envOf(c *bycase.MeasuredCase) map[string]string    { return c.Env }
+func envOf(c *bycase.MeasuredCase) map[string]string    { return c.OtherEnv() }
 func configOf(c *bycase.MeasuredCase) map[string]string { return c.Config }
 
 // attribute is one circumstance of a measurement, such as the host or the Go version.

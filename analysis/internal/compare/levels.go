@@ -14,6 +14,7 @@ import (
 	"felix/internal/judge/effect"
 	"felix/internal/judge/stat"
 	"felix/internal/judge/unvaried"
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 )
 
@@ -30,6 +31,15 @@ import (
 // For each group, best holds a sentence about its best level.
 func Levels(session Side, factor, reference string) (comparisons []*Comparison, best []Best, err error) {
 	groups, levels := groupCells(session, factor)
+	if len(levels) < 2 { // a variable is env.NAME if a grid has set it, and otherwise NAME
+		other, ofGrid := strings.CutPrefix(factor, workload.VariablePrefix)
+		if !ofGrid {
+			other = workload.VariablePrefix + factor
+		}
+		if otherGroups, otherLevels := groupCells(session, other); len(otherLevels) >= 2 {
+			factor, groups, levels = other, otherGroups, otherLevels
+		}
+	}
 	if factor == "fault" && len(levels) > 1 {
 		if levels = slices.DeleteFunc(levels, func(level string) bool { return level == "none" }); len(levels) < 2 {
 			return nil, nil, errors.New("a case without a fault has no stop to compare: want two faults")

@@ -6,12 +6,10 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/pflag"
 
-	"felix/internal/cli"
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
 )
@@ -75,17 +73,4 @@ func Is(flag *pflag.Flag) bool {
 	}
 	_, marked := flag.Annotations[mark]
 	return marked
-}
-
-// CheckPayload rejects flags that give a message two sizes.
-func CheckPayload(f *pflag.FlagSet) error {
-	if f.Changed("payload") && f.Changed("payload-mix") {
-		return cli.Usagef("leave one of them out", "--payload cannot be used with --payload-mix")
-	}
-	if file := f.Lookup("payload-file").Value.(*workload.PayloadFile); f.Changed("payload") && f.Changed("payload-file") {
-		if size := f.Lookup("payload").Value.String(); size != strconv.Itoa(file.Bytes) {
-			return cli.Usagef("leave --payload out", "--payload %s: the file of --payload-file has %d bytes", size, file.Bytes)
-		}
-	}
-	return nil
 }

@@ -3,14 +3,11 @@ package absolute
 import (
 	"cmp"
 	"fmt"
-	"slices"
-	"strings"
 
 	"felix/internal/judge/stat"
 	"felix/internal/plan/casekey"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
-	"felix/internal/small/quantity"
 )
 
 // Limit is an absolute bound that head must keep, whatever base does: a floor for a rate, a ceiling for any other metric.
@@ -60,22 +57,9 @@ func (l *Limit) RuledOut(c *runrecord.Case) string {
 // Selects reports whether the case has the settings of Where.
 func (l *Limit) Selects(c *runrecord.Case) bool { return HasSettings(c.Key, l.Where) }
 
-func HasSettings(key string, settings []string) bool {
-	for _, wanted := range settings {
-		if !slices.ContainsFunc(casekey.ParseKey(key), func(t casekey.Term) bool { return sameSetting(t, wanted) }) {
-			return false
-		}
-	}
-	return true
-}
-
-// sameSetting reports whether two settings are equal but for their spelling, as payload=4096 and payload=4KiB are.
-func sameSetting(a casekey.Term, word string) bool {
-	b := casekey.ParseTerm(word)
-	sizeA, errA := quantity.ParseSize(a.Level)
-	sizeB, errB := quantity.ParseSize(b.Level)
-	sameSize := errA == nil && errB == nil && sizeA == sizeB
-	return strings.EqualFold(a.String(), word) || a.Factor == b.Factor && (sameSize || a == b.Canonical())
+// HasSettings reports whether the case with the given key passes the filters.
+func HasSettings(key string, filters []string) bool {
+	return casekey.ParseKey(key).WithDefaults(filters).Passes(filters)
 }
 
 // LeavesOut reports whether the trial breaks the limit whatever its value. A latency describes only the messages that arrived,

@@ -180,7 +180,8 @@ const DefaultLevel = "default"
 // LevelIfUnset returns the level of a setting or environment variable in the cases that do not set it, and "" for any
 // other factor.
 func LevelIfUnset(factor string) string {
-	if section, _ := workload.SettingFactor(factor); section != nil || factor == strings.ToUpper(factor) {
+	isVariable := factor == strings.ToUpper(factor) || strings.HasPrefix(factor, workload.VariablePrefix)
+	if section, _ := workload.SettingFactor(factor); section != nil || isVariable {
 		return DefaultLevel
 	}
 	return ""

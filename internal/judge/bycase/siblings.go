@@ -26,7 +26,14 @@ func (n Names) Of(c *MeasuredCase) string { return c.Qualify(cmp.Or(n[c.Key], c.
 // broker.KEY, and its environment variables. Of two with one name, the first counts.
 func (n Names) Levels(c *MeasuredCase) casekey.Key {
 	arm := casekey.Key{{Factor: ArmFactor, Level: c.Arm}}
-	return slices.Concat(arm, casekey.ParseKey(n[c.Key]), c.ComparableLevels(), casekey.KeyOf(c.Env))
+	return slices.Concat(arm, casekey.ParseKey(n[c.Key]), c.ComparableLevels(), casekey.KeyOf(c.OtherEnv()))
+}
+
+// OtherEnv returns the environment variables of c that are no factors of its grid. Those are in its key, as env.NAME.
+func (c *MeasuredCase) OtherEnv() map[string]string {
+	key, env := casekey.ParseKey(c.Key), maps.Clone(c.Env)
+	maps.DeleteFunc(env, func(name, _ string) bool { return key.Level(workload.VariablePrefix+name) != "" })
+	return env
 }
 
 // Level returns the level of one factor in c, or "" if it has no such factor.
@@ -99,7 +106,7 @@ func siblingsKey(c *MeasuredCase, host runrecord.HostID, sharedName, factor stri
 		strings.Join(c.Perturbed, "+"),
 	}
 	if factor != ArmFactor { // arms may differ in environment variables
-		env := maps.Clone(c.Env)
+		env := c.OtherEnv()
 		delete(env, factor) // the factor may itself be a variable
 		parts = append(parts, c.Arm, fmt.Sprintf("%q", env))
 	}

@@ -144,6 +144,7 @@ func TestBetweenArms(t *testing.T) {
 		{claim.Choice{}, "arms head/base: want two of before, fix, reverted"},
 		{claim.Choice{Arms: "fix/fix"}, "want two of"},
 		{claim.Choice{Arms: "fix/before"}, "2 cases match, want one of:\n  payload=4096 batch=64 fanout=1 "},
+		{claim.Choice{Arms: "fix/before", Words: []string{"fanout=1,10", "payload=4KiB", "streams=1"}}, "2 cases match"},
 		{claim.Choice{Arms: "fix/before", Words: []string{"fanout=3"}}, "0 cases match"},
 		{claim.Choice{Arms: "fix/before", Words: []string{"fanout=1"}, Metric: runrecord.P90}, "no trial has a value of p90_ns"},
 	} {

@@ -210,13 +210,8 @@ type comparison struct {
 
 // matches reports whether every word occurs in the key or equals the whole key.
 func (c *comparison) matches(words []string) bool {
-	key := casekey.ParseKey(c.key)
-	for _, w := range words {
-		if w != c.key && !slices.Contains(key, casekey.ParseTerm(w)) {
-			return false
-		}
-	}
-	return true
+	filters := slices.DeleteFunc(slices.Clone(words), func(w string) bool { return w == c.key })
+	return casekey.ParseKey(c.key).WithDefaults(filters).Passes(filters)
 }
 
 // comparisons returns the comparisons of a session, one for each case.

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"felix/internal/judge/absolute"
 	"felix/internal/plan/casekey"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -50,7 +49,7 @@ func (w *Waiver) Selects(caseName string, scouts []ScoutLoad) bool {
 	if name := scoutName(caseName, scouts); name != "" {
 		return name == w.At || name == "scout="+w.At
 	}
-	return absolute.HasSettings(caseName, strings.Fields(w.At))
+	return casekey.ParseKey(caseName).Passes(strings.Fields(w.At))
 }
 
 // covers reports whether the waiver is meant for the metric. A rate has one label, whether a case counts it in bytes or in messages.

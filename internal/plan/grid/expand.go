@@ -187,6 +187,13 @@ type origins map[string]assignment
 
 func (o origins) states(factor string) bool { _, ok := o[factor]; return ok }
 
+// gives reports whether the case must have the level of the factor. The payload of a file gives way to the sizes of a command line.
+func (o origins) gives(factor string) bool {
+	typed := func(factor string) bool { return o[factor].ofFlag || o[factor].bySet }
+	givesWay := factor == "payload" && !typed(factor) && (typed("payload_mix") || typed("payload_file"))
+	return o.states(factor) && !givesWay
+}
+
 // inGrid reports whether the level of the factor is that of the file or of --set, and not of a flag of the case.
 func (o origins) inGrid(factor string) bool { return o.states(factor) && !o[factor].ofFlag }
 
@@ -241,6 +248,7 @@ type assignment struct {
 	level  string
 	where  string // position for error messages
 	ofFlag bool   // it is one of Choice.Flags
+	bySet  bool   // it is one of Choice.Set
 }
 
 // String returns, for example, "payload=256".
@@ -275,7 +283,7 @@ func (b *blockSpec) combinations() []combination {
 		var extended []combination
 		for _, prefix := range all {
 			for _, level := range f.levels {
-				choice := assignment{factor: f.name, level: level, where: f.where}
+				choice := assignment{factor: f.name, level: level, where: f.where, bySet: f.bySet}
 				extended = append(extended, append(slices.Clone(prefix), choice))
 			}
 		}

@@ -93,6 +93,9 @@ func (l Levels) check(factor, level string) error {
 		_, err := workload.SettingValue(section.Name, key, level)
 		return err // the error already names the key
 	}
+	if strings.HasPrefix(factor, workload.VariablePrefix) { // its level may be a secret
+		return new(workload.PlannedCase).Set(factor, level)
+	}
 	return checkLevelParses(factor, level)
 }
 
@@ -101,6 +104,12 @@ func (l Levels) checkName(factor string) error {
 	section, key := workload.SettingFactor(factor)
 	if section != nil && section.Name == workload.SystemSection && key != "" {
 		return nil // a setting of a third-party system can only be checked when the benchmark runs
+	}
+	if name, ok := strings.CutPrefix(factor, workload.VariablePrefix); ok {
+		if !workload.IsSettableVariable(name) {
+			return fmt.Errorf("variable %q cannot be set", factor)
+		}
+		return nil
 	}
 	known := l.factorNames()
 	if slices.Contains(known, factor) {

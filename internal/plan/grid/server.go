@@ -127,7 +127,7 @@ func (s *gridSpec) resolve(c workload.Case, setBy origins) (workload.Case, error
 
 // resolve resolves a case against the server, which may be nil.
 func (server *Server) resolve(c workload.Case, setBy origins) (workload.Case, error) {
-	alone, errAlone := c.Resolve()
+	alone, errAlone := c.ResolveGiven(setBy.gives)
 	switch {
 	case server == nil:
 		return alone, errAlone
@@ -158,7 +158,7 @@ func (server *Server) fit(c workload.Case, setBy origins) (workload.Case, error)
 	if err != nil {
 		return c, err
 	}
-	resolved, err := c.Resolve()
+	resolved, err := c.ResolveGiven(setBy.gives)
 	if err == nil && server.check != nil {
 		err = server.check(resolved)
 	}

@@ -221,9 +221,8 @@ func (s *gridSpec) changedCase(base workload.PlannedCase, changes []assignment) 
 			ofCase = append(ofCase, l)
 		}
 	}
-	cell = base
-	var err error
-	if cell.Case, err = s.caseWith(ofCase); err != nil {
+	cell, err := s.caseWith(base, ofCase)
+	if err != nil {
 		return cell, nil, false
 	}
 	cell.Name, cell.Varied = strings.Join(words, " "), slices.Clone(base.Varied)
@@ -241,15 +240,16 @@ func (s *gridSpec) changedCase(base workload.PlannedCase, changes []assignment) 
 	return cell, words, sameFigure
 }
 
-// caseWith returns the one case of s with other levels. A level without a text is as if it had never been given.
-func (s *gridSpec) caseWith(levels []Level) (workload.Case, error) {
+// caseWith returns base, the one case of s, with other levels. A level without a text is as if it had never been given.
+func (s *gridSpec) caseWith(base workload.PlannedCase, levels []Level) (workload.PlannedCase, error) {
 	changed := s.withFlags(levels)
 	changed.flags = slices.DeleteFunc(slices.Clone(s.flags), func(flag Level) bool {
 		return slices.ContainsFunc(levels, func(l Level) bool { return l.Factor == flag.Factor })
 	})
 	changed.flags = append(changed.flags, slices.DeleteFunc(slices.Clone(levels), func(l Level) bool { return l.Text == "" })...)
 	c, err := changed.newCase(0, changed.blocks[0].combinations()[0])
-	return c.Case, err
+	base.Case, base.Env = c.Case, c.Env
+	return base, err
 }
 
 // relayCase returns base with a relay in place of Felix's broker and client, on the same transport.
@@ -268,8 +268,7 @@ func (s *gridSpec) relayCase(base workload.PlannedCase) (_ workload.PlannedCase,
 			levels = append(levels, Level{Factor: l.Factor})
 		}
 	}
-	var err error
 	base.Name = workload.Word(workload.ProbeWord, probe)
-	base.Case, err = s.caseWith(levels)
-	return base, err == nil
+	relay, err := s.caseWith(base, levels)
+	return relay, err == nil
 }

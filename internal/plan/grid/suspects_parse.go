@@ -181,5 +181,5 @@ func (d document) parseChanges(n *yaml.Node, suspect string, valid Levels) (chan
 // undoes reports whether the default of a factor is a suspect if the case has another level.
 func (spec *investigationSpec) undoes(factor string) bool {
 	section, _ := workload.SettingFactor(factor)
-	return section != nil || slices.Contains(spec.undo, factor)
+	return section != nil || strings.HasPrefix(factor, workload.VariablePrefix) || slices.Contains(spec.undo, factor)
 }

@@ -42,7 +42,7 @@ func (c Case) Outcome() string {
 // resolveAlone makes publishers that are alone flood by default. No subscriber can fall behind them, so that is also their
 // saturating load.
 func resolveAlone(c *Case) {
-	if c.Load == LoadSaturate || c.Load == LoadAuto && c.Rate == 0 && c.Inflight == 1 {
+	if c.Load == LoadSaturate || c.Load == LoadAuto && c.Rate == 0 && c.Inflight == 0 {
 		c.Load = LoadFlood
 	}
 }

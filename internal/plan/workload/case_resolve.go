@@ -48,13 +48,16 @@ func (c Case) Resolve() (Case, error) {
 	return c, nil
 }
 
-// resolveCounts fills in the default of each count and checks its range.
+// resolveCounts fills in the default of each count and checks its range. It leaves the default of Inflight to resolveLoad, because
+// the automatic load depends on whether that is given.
 func (c *Case) resolveCounts() error {
+	inflight := c.Inflight
 	for i := range Factors {
 		if err := Factors[i].resolveRange(c); err != nil {
 			return err
 		}
 	}
+	c.Inflight = inflight
 	return nil
 }
 
@@ -133,6 +136,7 @@ func (c *Case) resolveLoad() error {
 			c.Load = c.fullSpeed()
 		}
 	}
+	c.Inflight = cmp.Or(c.Inflight, 1)
 	return c.checkFactorsFitLoad()
 }
 
@@ -153,12 +157,19 @@ func (c *Case) checkFactorsFitLoad() error {
 	case ramp != 0 && !rampInRange:
 		return FactorErrorf("ramp", "%s: want %v to %v", c.Ramp, minRamp, maxRamp)
 	case !openLoop && c.Arrival != ArrivalConstant:
-		return FactorErrorf("arrival", "%s cannot be used with --load %s, only with --rate", c.Arrival, c.Load)
-	case c.Load != LoadClosed && c.Inflight != 1:
-		return FactorErrorf("inflight", "%d cannot be used with --load %s, only with --load closed",
-			c.Inflight, c.Load)
+		return c.arrivalError()
+	case c.Load != LoadClosed && c.Inflight != 1, c.Load == LoadFlood && c.Works(): // only --inflight keeps such a case from saturating
+		return c.inflightError()
 	}
 	return c.checkLead()
+}
+
+func (c *Case) arrivalError() error {
+	return FactorErrorf("arrival", "%s cannot be used with --load %s, only with --rate", c.Arrival, c.Load)
+}
+
+func (c *Case) inflightError() error {
+	return FactorErrorf("inflight", "%d cannot be used with --load %s, only with --load closed", c.Inflight, c.Load)
 }
 
 // checkLead checks that a lead belongs to a saturating load and holds a batch.

@@ -161,17 +161,22 @@ func resolveContent(c *Case) error {
 	if c.PayloadFile == (PayloadFile{}) {
 		return nil
 	}
-	const format = "cannot be used with --payload-file, which is the whole message"
 	switch {
 	case len(c.PayloadMix) > 0:
-		return FactorErrorf("payload_mix", format)
+		return FactorErrorf("payload_mix", notWithFile)
 	case c.PayloadRandom != "":
-		return FactorErrorf("payload_random", format)
+		return FactorErrorf("payload_random", notWithFile)
 	case c.PayloadPool > 0:
-		return FactorErrorf("payload_pool", format)
+		return FactorErrorf("payload_pool", notWithFile)
 	case c.Payload != c.PayloadFile.Bytes && c.Payload != DefaultPayload && c.Payload != 0:
-		return FactorErrorf("payload", "%d: the file of --payload-file has %d bytes", c.Payload, c.PayloadFile.Bytes)
+		return c.fileSizeError()
 	}
 	c.Payload = c.PayloadFile.Bytes
 	return nil
+}
+
+const notWithFile = "cannot be used with --payload-file, which is the whole message"
+
+func (c *Case) fileSizeError() error {
+	return FactorErrorf("payload", "%d: the file of --payload-file has %d bytes", c.Payload, c.PayloadFile.Bytes)
 }

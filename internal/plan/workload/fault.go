@@ -97,7 +97,7 @@ func (f Fault) text() string {
 
 // Word returns NAME=LEVEL as it stands in the key or the name of a case.
 func Word(factor, level string) string {
-	if factor == "fault" || factor == "setup" {
+	if factor == "fault" || factor == "setup" || strings.HasPrefix(factor, VariablePrefix) {
 		return secret.Key(factor + "=" + strings.ReplaceAll(level, " ", secret.SpaceMark))
 	}
 	return factor + "=" + level

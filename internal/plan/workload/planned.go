@@ -4,17 +4,20 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"felix/internal/small/secret"
 )
 
 // PlannedCase is one benchmark case of a grid, with its name and run length.
 //
-// A grid can vary three kinds of factor, and each is stored in a different place:
+// A grid can vary four kinds of factor, and each is stored in a different place:
 //   - a field of the case, such as "payload";
 //   - a setting of the case, such as "broker.log_capacity";
-//   - a field of Sizes, such as "duration".
+//   - a field of Sizes, such as "duration";
+//   - an environment variable, such as "env.GOGC".
 type PlannedCase struct {
 	Name   string `json:"name"`             // unique in the grid, for example "payload=256 batch=64"
 	Case   Case   `json:"case"`             // with all defaults filled in
@@ -33,6 +36,8 @@ type PlannedCase struct {
 	Long bool `json:"long,omitempty"`
 	// Varied names the fields of Sizes that the grid uses as factors, for example "duration". Key includes them.
 	Varied []string `json:"varied,omitempty"`
+	// Env holds the variables that the trials of the case get, by name. Key includes them.
+	Env map[string]string `json:"env,omitempty"`
 }
 
 // plainCase is a PlannedCase without its methods.
@@ -52,13 +57,16 @@ func (c *PlannedCase) UnmarshalJSON(data []byte) error {
 }
 
 // Key identifies the case within its grid. It is the case's key, followed by name=level for each
-// entry of Varied.
+// entry of Varied and of Env.
 func (c *PlannedCase) Key() string {
 	key := c.Case.Key()
 	for _, factor := range SizeFactors {
 		if slices.Contains(c.Varied, factor) {
 			key += " " + factor + "=" + c.Level(factor)
 		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Env)) {
+		key += " " + Word(VariablePrefix+name, c.Env[name])
 	}
 	return key
 }
@@ -86,6 +94,12 @@ func (c *PlannedCase) Set(factor, level string) error {
 	if section, key := SettingFactor(factor); section != nil {
 		return section.SettingsOf(&c.Case).Set(key + "=" + level)
 	}
+	if name, ok := strings.CutPrefix(factor, VariablePrefix); ok {
+		env := map[string]string{} // copies of the case share the map
+		maps.Copy(env, c.Env)
+		env[name], c.Env = level, env
+		return checkVariable(name, level)
+	}
 	if !slices.Contains(SizeFactors, factor) {
 		return errors.New("no such factor")
 	}
@@ -110,6 +124,9 @@ func (c *PlannedCase) Level(factor string) string {
 			key, _ = c.Case.System.ownSetting(key, "")
 		}
 		return overrides[key]
+	}
+	if name, ok := strings.CutPrefix(factor, VariablePrefix); ok {
+		return c.Env[name]
 	}
 	if slices.Contains(c.Varied, factor) {
 		return c.Sizes.level(factor)

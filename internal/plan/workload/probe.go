@@ -164,8 +164,7 @@ func (c *Case) resolveProbeOverTCP() error {
 	pubConnsUnset := c.PubConns == 1
 	switch {
 	case !pubConnsUnset && c.PubConns != c.publisherStreams():
-		return c.probeError(FactorErrorf("pub_conns", "%d over %s: each stream of a publisher has its own connection; "+
-			"leave --pub-conns out", c.PubConns, c.Transport))
+		return c.ownConnsError(c.PubConns)
 	case c.SubConns != c.Subscribers():
 		return c.probeError(FactorErrorf("sub_conns", "%d over %s: each subscriber has its own connection; "+
 			"leave --sub-conns out", c.SubConns, c.Transport))
@@ -177,6 +176,11 @@ func (c *Case) resolveProbeOverTCP() error {
 	}
 	c.PubConns = c.publisherStreams()
 	return nil
+}
+
+func (c *Case) ownConnsError(pubConns int) error {
+	return c.probeError(FactorErrorf("pub_conns", "%d over %s: each stream of a publisher has its own connection; "+
+		"leave --pub-conns out", pubConns, c.Transport))
 }
 
 // resolveEchoProbe sets Acks and Load. Publishers wait for the echo as they would for an ack.

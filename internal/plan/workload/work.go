@@ -19,7 +19,7 @@ func (c *Case) resolveWork() error {
 			"use --load saturate or --rate", c.Slow)
 	case c.Reply && c.System == SystemNATS && c.SubConns < c.Subscribers():
 		return FactorErrorf("slow", "%s with --reply: responders on one connection would take turns: leave --sub-conns out", c.Slow)
-	case c.Load == LoadAuto && c.Rate == 0 && c.Inflight <= 1:
+	case c.Load == LoadAuto && c.Rate == 0 && c.Inflight == 0:
 		c.Load = LoadSaturate
 	}
 	return nil

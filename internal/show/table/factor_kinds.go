@@ -145,7 +145,7 @@ func circumstances(c *bycase.MeasuredCase, otherSystems bool) casekey.Key {
 		{Factor: "host", Level: host},
 		delivery,
 		{Factor: "perturbed", Level: strings.Join(c.Perturbed, "+")},
-	}, casekey.KeyOf(c.Env)...)
+	}, casekey.KeyOf(c.OtherEnv())...)
 }
 
 // abbreviate returns the first n characters of text, or "?" if text is nil or empty.

@@ -1,7 +1,6 @@
 package capacity
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -112,7 +111,7 @@ func (s *capacitySearch) checkFlags(f *pflag.FlagSet) error {
 			return cli.Usagef("leave the flag out", "--%s: the search chooses the load itself", name)
 		}
 	}
-	if err := cmp.Or(caseflags.CheckPayload(f), s.options.CheckJSON()); err != nil {
+	if err := s.options.CheckJSON(); err != nil {
 		return err
 	}
 	if s.budget <= 0 {

@@ -140,6 +140,9 @@ func (s *capacitySearch) resolveWorkload() (*runplan.Plan, error) {
 	o.Workload.Rate, _ = s.promise.Rates(&o.Workload)
 	o.Sizes.SetFrom(s.promise.TrialAt(workload.PlannedCase{Sizes: o.GivenSizes}, o.Workload.Rate).Sizes)
 	o.Workload.Overload = true // keeps a trial valid when its rate is too high
+	if err := o.CheckGiven(); err != nil {
+		return nil, err
+	}
 	plan, err := target.Resolve(o.Spec(nil, s.stderr))
 	if err != nil {
 		return nil, o.Blame(err)

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"felix/internal/cli"
-	"felix/internal/cli/caseflags"
 	"felix/internal/felix/settings"
 	"felix/internal/plan/omb"
 	"felix/internal/plan/workload"
@@ -29,7 +28,6 @@ func (o *Options) validate() error {
 		o.checkLabel,
 		o.checkRepeat,
 		o.readLockHeld,
-		func() error { return caseflags.CheckPayload(o.Flags) },
 		o.readAgainst,
 		o.readSizes,
 		o.checkPprof,
@@ -156,8 +154,8 @@ func (o *Options) checkPprof() error {
 	case o.SameProcess && slices.ContainsFunc(o.pprof, runplan.Profile.Accumulates):
 		return cli.Usagef("leave --same-process out, or use only cpu and trace",
 			"--pprof %s with --same-process: heap, block and mutex profiles would include earlier trials", &o.pprof)
-	case o.OutDir == "" && o.Session == "":
-		return cli.Usagef("add --session DIR or --out DIR", "--pprof %s needs a directory for its files", &o.pprof)
+	case o.OutDir == "" && o.Session == "" && !o.Report:
+		return cli.Usagef("add --session DIR, --out DIR or --report", "--pprof %s needs a directory for its files", &o.pprof)
 	}
 	return nil
 }
@@ -219,7 +217,7 @@ func (o *Options) readAgainst() error {
 	case o.Sizes.TraceWrites:
 		return cli.Usagef("trace the case in a run of its own",
 			"--trace-writes cannot be used with --against %s: it would slow the case alone", o.Against)
-	case o.Repeat > 1:
+	case o.Flags.Changed("trials"):
 		return cli.Usagef("set the number of trials with --pairs",
 			"--trials %d cannot be used with --against %s", o.Repeat, o.Against)
 	}

@@ -86,7 +86,7 @@ func (o *Options) adoptServer() (workload.Scheme, error) {
 	}
 	server, err := caseflags.ServerOf(t)
 	if err == nil {
-		o.Workload, err = server.Adopt(o.Workload, func(factor string) bool { return o.Flags.Changed(strings.ReplaceAll(factor, "_", "-")) })
+		o.Workload, err = server.Adopt(o.Workload, o.gives)
 	}
 	return server.Scheme, err
 }

@@ -1,16 +1,34 @@
 package options
 
 import (
+	"strings"
+
 	"github.com/spf13/pflag"
 
+	"felix/internal/cli"
 	"felix/internal/cli/caseflags"
 	"felix/internal/plan/omb"
+	"felix/internal/plan/workload"
 )
 
 // ReadWorkload sets the flags of f for which the workload file stands, and o.Reading.
 func (o *Options) ReadWorkload(f *pflag.FlagSet, search omb.Search) (err error) {
 	o.Reading, err = caseflags.ReadWorkload(f, search)
 	return err
+}
+
+// gives reports whether a flag sets the factor of o.Workload. With --against, --transport is that of the probe.
+func (o *Options) gives(factor string) bool {
+	ofProbe := factor == "transport" && o.Against != workload.ProbeNone
+	return !ofProbe && o.Flags.Changed(strings.ReplaceAll(factor, "_", "-"))
+}
+
+// CheckGiven refuses a flag that does not apply to o.Workload, even if it has its default value.
+func (o *Options) CheckGiven() error {
+	if _, err := o.Workload.ResolveGiven(o.gives); err != nil {
+		return o.Blame(cli.Usagef("latencydemo --help-all lists the flags and their values", "%w", err))
+	}
+	return nil
 }
 
 // Blame adds to an error of the case the key of the workload file that caused it, if one did.

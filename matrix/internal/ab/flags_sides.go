@@ -10,8 +10,8 @@ import (
 	"felix/internal/cli"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/pairing"
-	"felix/internal/machine/lock"
 	"felix/internal/plan/grid"
+	"felix/internal/plan/workload"
 	"felix/internal/session"
 	"felix/internal/session/builds"
 	"felix/matrix/internal/cmd"
@@ -167,11 +167,11 @@ func parseSettings(flag string, lists []string) (settings, env []string, err err
 				return nil, nil, cli.Usagef("remove one of the two values", "%s: %s is set twice", flag, key)
 			}
 			seen[key] = true
-			name, isEnv := strings.CutPrefix(key, "env.")
+			name, isEnv := strings.CutPrefix(key, workload.VariablePrefix)
 			switch {
 			case !isEnv:
 				settings = append(settings, setting)
-			case isSettableVariable(name):
+			case workload.IsSettableVariable(name):
 				env = append(env, name+"="+value)
 			default:
 				return nil, nil, cli.Usagef(variableHint, "%s: variable %q cannot be set", flag, key)
@@ -193,12 +193,4 @@ func splitSettings(list string) (settings []string) {
 		}
 	}
 	return settings
-}
-
-var envName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
-
-// isSettableVariable reports whether name is a valid name for an environment variable, and not the
-// one that matrix reserves for itself.
-func isSettableVariable(name string) bool {
-	return envName.MatchString(name) && name != lock.HeldEnv
 }

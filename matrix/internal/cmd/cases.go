@@ -34,10 +34,8 @@ func (o *Options) FirstCaseFlag() string {
 
 // ReadCase completes the flags of the case from the workload file.
 func (o *Options) ReadCase(search omb.Search) (err error) {
-	if o.Reading, err = caseflags.ReadWorkload(o.Flags, search); err != nil {
-		return err
-	}
-	return caseflags.CheckPayload(o.Flags)
+	o.Reading, err = caseflags.ReadWorkload(o.Flags, search)
+	return err
 }
 
 // Cases says which cases a command measures on one server.

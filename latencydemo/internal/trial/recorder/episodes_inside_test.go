@@ -79,7 +79,7 @@ func TestInsideOwnsUpToTheProfiler(t *testing.T) {
 func TestInsideNamesTheCheckpointAndTheCollector(t *testing.T) {
 	for want, alwaysBlocked := range map[string]bool{
 		"subscriber queue (5) blocked for a total of 300.0 ms; 1 collection used 200.0 ms of CPU": false,
-		"1 collection used 200.0 ms of CPU":                                            true,
+		"1 collection used 200.0 ms of CPU": true,
 	} {
 		e := insideOf(t, runrecord.EpisodeServerBusy, func(j *job, r *runrecord.Record) {
 			r.Checkpoints = []runrecord.Checkpoint{{Number: 3}, {Number: 5, Name: "subscriber queue"}, {Number: 6}, {Number: 7}}

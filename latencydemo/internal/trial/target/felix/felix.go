@@ -87,7 +87,7 @@ func (t Target) setDrops(broker dropSettings) {
 // gapsAreDrops reports whether the load has an automatic lead, and only a drop by the broker can keep a message from a subscriber.
 func (t Target) gapsAreDrops() bool {
 	c := &t.Case
-	plain := c.Fault == (workload.Fault{}) && !workload.Has(c, workload.PublishingSubscribers) && !c.Interleaved()
+	plain := !workload.Has(c, workload.PlannedOutage) && !workload.Has(c, workload.PublishingSubscribers) && !c.Interleaved()
 	return plain && c.Load == workload.LoadSaturate && c.Lead == 0 && t.Lossless == runrecord.LosslessAlmost
 }
 

@@ -58,6 +58,37 @@ func TestHeadlineSaysThatARateIsASum(t *testing.T) {
 	}
 }
 
+func TestHeadlineNamesABetterCaseThatMayNotBeQuoted(t *testing.T) {
+	const note = `may not be quoted: other programs used the machine`
+	for name, tt := range map[string]struct {
+		noisy    int
+		headline string
+		notes    int // in the headline and below the figure
+	}{
+		"the lowest latency": {0, `with 256 B \(\S+ µs ` + note + `\), and the delivered rate is \S+ MB/s with 4 KiB$`, 2},
+		"the highest rate":   {2, `µs with 64 B, and the delivered rate is \S+ MB/s with 1 KiB \(\S+ MB/s ` + note + `\)$`, 2},
+		"a worse case":       {3, `µs with 64 B, and the delivered rate is \S+ MB/s with 4 KiB$`, 0},
+	} {
+		s := comparedSession{
+			day: 1, trials: 5, build: buildOf("a", false), names: []string{"a", "b", "c", "d"},
+			cases: []workload.Case{{Payload: 64}, {Payload: 256}, {Payload: 4096, Batch: 64}, {Payload: 1024, Batch: 64}},
+			speed: func(cell, _ int) float64 { return []float64{2, 1}[cell%2] },
+			edit: func(r *runrecord.Record, cell, trial int) {
+				if cell == tt.noisy && trial == 1 {
+					r.Host.Noise = &runrecord.Noise{Grade: "noisy"}
+				}
+			},
+		}
+		_, page := reportOn(t, s.write(t, t.TempDir()))
+		_, body, _ := strings.Cut(page, "<h1")
+		headline, _, _ := openPart(page)
+		notes := strings.Count(body, "µs "+note) + strings.Count(body, "MB/s "+note)
+		if !regexp.MustCompile(tt.headline).MatchString(headline) || notes != tt.notes {
+			t.Errorf("%s: the headline is %q, and the page has the note %d times", name, headline, notes)
+		}
+	}
+}
+
 // The page of the matrix had its charts by payload last, and said of a lossless broker that all settings were at their defaults.
 func TestReportOfTheMatrix(t *testing.T) {
 	racetest.Heavy(t)

@@ -26,9 +26,9 @@ func mainFigures(s *view.Session) []Figure {
 	}
 	latencyCells, rateCells, highlighted := splitByMainMetric(all)
 	fastest, _ := extremes(preferQuotable(latencyCells))
-	_, slowest := extremes(latencyCells)
+	fastestOfAll, slowest := extremes(latencyCells)
 	_, highestRate := extremes(preferQuotable(rateCells))
-	lowestRate, _ := extremes(rateCells)
+	lowestRate, highestOfAll := extremes(rateCells)
 
 	var figures []Figure
 	addIfMeasured := func(label string, c namedCell, f bycase.Figure) {
@@ -39,8 +39,14 @@ func mainFigures(s *view.Session) []Figure {
 			figures = append(figures, figureOf(c.Provisos.After(label), c.name, f))
 		}
 	}
+	addBest := func(label string, c, best namedCell) {
+		addIfMeasured(label, c, c.Main)
+		if text := passedOver(c, best); text != "" {
+			figures[len(figures)-1].Interval += "; " + text
+		}
+	}
 	// In order of importance. The later numbers appear only if earlier ones were not measured.
-	addIfMeasured("lowest median latency", fastest, fastest.Main)
+	addBest("lowest median latency", fastest, fastestOfAll)
 	addIfMeasured("p99 latency", fastest, fastest.P99)
 	for _, kind := range kindsOf(s.Cells) {
 		if len(kind.Highlights) == 0 {
@@ -56,7 +62,7 @@ func mainFigures(s *view.Session) []Figure {
 			addIfMeasured(h.Name, highest, highest.Figure(h.Metric))
 		}
 	}
-	addIfMeasured("highest rate"+summedOver(highestRate), highestRate, highestRate.Main)
+	addBest("highest rate"+summedOver(highestRate), highestRate, highestOfAll)
 	if slowest != fastest {
 		addIfMeasured("highest median latency", slowest, slowest.Main)
 	}
@@ -121,24 +127,40 @@ func preferPayloads(list []namedCell) []namedCell {
 }
 
 // latencyAndRate returns the headline of a session that has measured both: the best of each that may be quoted, or else the best.
-// It returns "" for any other session.
+// It also names a better figure that may not be quoted, because the charts show it. It returns "" for any other session.
 func latencyAndRate(s *view.Session) string {
 	latencies, rates, _ := splitByMainMetric(withShortNames(s))
 	latencies = slices.DeleteFunc(latencies, func(c namedCell) bool {
-		return c.Main.Metric != runrecord.P50 || c.Case.LatencyKind() != workload.KindLatency || c.Main.Obscured || c.Case.Overload
+		return c.Main.Metric != runrecord.P50 || c.Case.LatencyKind() != workload.KindLatency || c.Case.Overload
 	})
-	rates = slices.DeleteFunc(rates, func(c namedCell) bool { return c.Main.Obscured || c.Case.Overload })
-	if len(latencies) == 0 || len(rates) == 0 {
+	rates = slices.DeleteFunc(rates, func(c namedCell) bool { return c.Case.Overload })
+	fastestOfAll, _ := extremes(latencies)
+	_, highestOfAll := extremes(rates)
+	obscured := func(c namedCell) bool { return c.Main.Obscured }
+	if latencies, rates = slices.DeleteFunc(latencies, obscured), slices.DeleteFunc(rates, obscured); len(latencies) == 0 || len(rates) == 0 {
 		return ""
 	}
 	fastest, _ := extremes(preferQuotable(latencies))
 	_, highest := extremes(preferQuotable(rates))
-	quote := func(c namedCell) string {
-		value := c.Main.Marked(withUnit(c.Main.Metric, c.Main.Median))
-		text := fmt.Sprintf("%s is %s with %s", c.Main.Metric.Info().PlainName, value, chart.PayloadText(c.Case.Payload))
-		return c.Provisos.After(text + summedOver(c))
+	quote := func(c, best namedCell) string {
+		text := fmt.Sprintf("%s is %s with %s", c.Main.Metric.Info().PlainName, mainValue(c), chart.PayloadText(c.Case.Payload))
+		text = c.Provisos.After(text + summedOver(c))
+		if better := passedOver(c, best); better != "" {
+			text += " (" + better + ")"
+		}
+		return text
 	}
-	return "At best, the " + quote(fastest) + ", and the " + quote(highest)
+	return "At best, the " + quote(fastest, fastestOfAll) + ", and the " + quote(highest, highestOfAll)
+}
+
+func mainValue(c namedCell) string { return c.Main.Marked(withUnit(c.Main.Metric, c.Main.Median)) }
+
+// passedOver says why the figure of best has given way to that of shown, or returns "" if it is no better.
+func passedOver(shown, best namedCell) string {
+	if shown.Main.N == 0 || best.Main.Median == shown.Main.Median {
+		return ""
+	}
+	return fmt.Sprintf("%s may not be quoted: %s", mainValue(best), strings.Join(phrase.Each(best.Marks, bycase.Mark.Words), ", "))
 }
 
 // summedOver returns a clause for a rate that counts each message once for each of several subscribers, and otherwise "".

@@ -150,9 +150,7 @@ func TestABResumeRefuses(t *testing.T) {
 	b.env = append(b.env, "GOGC=50")
 	refuses(`an environment variable has changed since the session began: GOGC is "50" and was not set`, "ab", "--resume", dir)
 	b.env = env
-	if err := os.WriteFile(filepath.Join(dir, "head", builds.BenchFile), []byte("other"), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	replaceProgram(t, filepath.Join(dir, "head", builds.BenchFile))
 	refuses("has changed since the session began: its SHA-256 is", "ab", "--resume", dir)
 	// An older matrix did not write down the plan that --resume needs.
 	x, err := gate.ReadExperiment(dir)

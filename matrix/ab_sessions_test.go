@@ -92,7 +92,7 @@ func TestABRefusesSessionsThatItCannotRepeat(t *testing.T) {
 		b.plainSession("running-"+name, "--grid", grid, "--broker", "nats://127.0.0.1:1") // the fake connects to nothing
 		b.plainSession("felix-"+name, "--grid", grid)
 	}
-	b.file("results/felix-a/latencydemo", "another program")
+	replaceProgram(t, filepath.Join(b.dir, "results/felix-a/latencydemo"))
 	b.want(2, "cannot be in both states at once", "ab", "running-a", "running-b")
 	b.want(2, "needs a new build of commit abab.*its latencydemo is gone", "ab", "felix-a", "felix-b")
 	b.want(2, "matrix rank", "ab", "felix-b", "running-b")

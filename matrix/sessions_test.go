@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -34,4 +35,26 @@ func TestShowSaysWhetherItEnded(t *testing.T) {
 			t.Errorf("%s: exit code %d, want %q:\n%s%s", tt.kind, code, tt.want, &stdout, &stderr)
 		}
 	}
+}
+
+func TestSessionsShareTheirPrograms(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	var programs []os.FileInfo
+	for _, name := range []string{"a", "b"} {
+		b.want(0, `1 of 1 trials`, "run", "--grid", b.grid(1, 64), "--session", "results/"+name, "--bin", executable(t))
+		info, err := os.Stat(filepath.Join(b.dir, "results", name, "latencydemo"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		programs = append(programs, info)
+	}
+	if !os.SameFile(programs[0], programs[1]) || programs[1].Mode()&0o222 != 0 {
+		t.Errorf("want one file that nobody can write, and have two, or one with mode %v", programs[1].Mode())
+	}
+	b.want(0, ``, "sessions", "remove", "--yes", "results/a")
+	if err := os.Rename(filepath.Join(b.dir, "results", "b"), filepath.Join(b.dir, "moved")); err != nil {
+		t.Fatal(err)
+	}
+	b.want(0, `2 of 2 trials`, "run", "--resume", "./moved", "--trials", "2")
 }

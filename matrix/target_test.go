@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io/fs"
 	"net"
@@ -34,6 +35,14 @@ func (b *bench) file(name, text string) string {
 		b.t.Fatal(err)
 	}
 	return name
+}
+
+// replaceProgram puts another program in the place of one that sessions may share.
+func replaceProgram(t *testing.T, file string) {
+	t.Helper()
+	if err := errors.Join(os.Remove(file), os.WriteFile(file, []byte("another program"), 0o755)); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // want runs matrix, and fails the test unless it ends with code and prints a match of pattern.

@@ -123,8 +123,9 @@ func CheckVacant(dir string) error {
 	return nil
 }
 
-// Begin creates a new session by writing session.json. underTest identifies the measured program.
+// Begin creates a new session, whose programs are in place, by writing session.json. underTest identifies the measured program.
 func (s *Session) Begin(underTest runrecord.Build) error {
+	builds.Share(s.Stored.Dir)
 	facts := host.Facts()
 	text, err := json.Marshal(facts)
 	if err != nil {

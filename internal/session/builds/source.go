@@ -196,6 +196,7 @@ func copyBinary(from, to string) error {
 		return cli.Usagef(buildHint, "%w", err)
 	}
 	defer src.Close()
+	_ = os.Remove(to) // other sessions may share a file that is left there
 	dst, err := os.OpenFile(to, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o755)
 	if err != nil {
 		return fmt.Errorf("copy the binary: %w", err)

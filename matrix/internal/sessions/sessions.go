@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/pflag"
 
@@ -182,7 +183,8 @@ func countLines(file string) string {
 	}
 }
 
-// megabytes returns the total size of the files under dir, in MB. It skips files that cannot be read.
+// megabytes returns the total size of the files under dir, in MB. A program that several sessions share counts in equal parts
+// for each. It skips files that cannot be read.
 func megabytes(dir string) float64 {
 	size := int64(0)
 	// WalkDir cannot fail, because the callback never returns an error.
@@ -191,7 +193,7 @@ func megabytes(dir string) float64 {
 			return nil
 		}
 		if info, err := d.Info(); err == nil {
-			size += info.Size()
+			size += info.Size() / int64(max(1, info.Sys().(*syscall.Stat_t).Nlink))
 		}
 		return nil
 	})

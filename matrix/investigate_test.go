@@ -53,6 +53,18 @@ investigation:
 	wantMatch(t, string(page), `(?s)<h1[^>]*>No lever so far.*data-kind="suspects".*<td>without broker.fanout_batch_size=1 .*up to 2 pairs for each change`)
 }
 
+// The trial goes on until it is interrupted.
+func TestInvestigationEndsWithItsBudget(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	b := newBench(t, "FAKE=all:drain")
+	grid := b.file("g.yml", "why: a test\n"+shortSizes+"blocks: [{base: {payload: 64}}]\ninvestigation: {suspects: [threads: {procs: 2}]}\n")
+	printed := b.want(cmd.ExitFailed, `resume with`, "run", "--grid", grid, "--budget", "3s", "--timeout", "20s", "--bin", executable(t))
+	if strings.Contains(printed, "timeout") {
+		t.Errorf("the trial has run into its timeout:\n%s", printed)
+	}
+}
+
 func TestInvestigationRefusesWhatItCannotDo(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct{ flag, value, want string }{

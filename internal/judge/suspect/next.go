@@ -24,7 +24,8 @@ const (
 type urgency int
 
 const (
-	usersSettings urgency = iota
+	leading urgency = iota
+	usersSettings
 	promising
 	firstLook
 	undecided
@@ -42,7 +43,7 @@ type wish struct {
 func Next(g *grid.Grid, records []*runrecord.Record, mostPairs int) (head workload.PlannedCase, more bool) {
 	r := judge(g, records)
 	if first := r.rowOf(g.Cells[0]); !slices.ContainsFunc(r.trials.ofCase, counts) {
-		return first.Head, first.Obstacle == "" && first.Tried <= g.Investigation.Retries
+		return first.Head, first.Obstacle == "" && len(r.trials.ofCase) <= g.Investigation.Retries
 	}
 	var wishes []wish
 	add := func(row *Row, u urgency, rank float64) {
@@ -80,6 +81,8 @@ func (r *Row) wish() (_ urgency, rank float64, wants bool) {
 	switch {
 	case r.Verdict != Open && !(unproved && early):
 		return 0, 0, false
+	case r.Leads() && early:
+		return leading, -gain, true
 	case r.Undoes() && r.Tried == 0:
 		return usersSettings, math.Inf(-1), true
 	case r.Undoes() && r.Verdict == Open && (early || gain >= LeastGain):

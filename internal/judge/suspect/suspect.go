@@ -26,6 +26,8 @@ const LeastGain = 1.1
 const (
 	// sureGain makes a lever of a gain that may be just below LeastGain, and would otherwise stay open for ever.
 	sureGain = 1.05
+	// largeGain is an estimate that noise hardly gives, even in one pair.
+	largeGain = 2
 	// riskOfLever is that of any false lever in an investigation. The groups share it, and the halves of a group share its part.
 	//
 	// Source: Meinshausen, Hierarchical testing of variable importance, Biometrika 95 (2008).
@@ -53,6 +55,8 @@ type Row struct {
 	Against   estimate.Comparison // of the main figure
 	Tail      estimate.Comparison // of p99, if the main figure is a latency
 	TailLever bool
+	// AtLength has the pairs of full length, if Against is of shortened ones.
+	AtLength estimate.Comparison
 
 	Tried    int                  // pairs, with or without a figure
 	Obstacle string               // why its pairs were given up, or ""
@@ -71,6 +75,11 @@ func (r *Row) Name() string {
 
 // Undoes reports whether the row takes back settings of the user.
 func (r *Row) Undoes() bool { return len(r.Suspects) > 0 && r.Suspects[0].Undoes }
+
+// Leads reports whether the row looks like a large lever, which too few pairs have yet to show.
+func (r *Row) Leads() bool {
+	return r.Verdict == Open && r.Obstacle == "" && len(r.pairs) > 0 && (Gain(r.Against) >= largeGain || r.AtLength.Pairs > 0)
+}
 
 // Investigation says which changes make a case faster or slower, and which are ruled out.
 type Investigation struct {
@@ -100,7 +109,7 @@ func Investigate(g *grid.Grid, records []*runrecord.Record) *Investigation {
 		row := &r.Rows[i]
 		if base, head := row.pairs.sides(); len(base) > 0 {
 			row.Unvaried = unvaried.Find(measured(base).Side("the case"), measured(head).Side("the change"))
-			r.Sliced = r.Sliced || row.Head.Case.Load != g.Cells[0].Case.Load
+			r.Sliced = r.Sliced || row.Head.Case.Load != g.Cells[0].Case.Load && !g.IsShortened(&row.Head)
 		} else if valid := pairing.Valid(r.trials.byHead[row.Head.Key()]); len(valid) > 0 { // they have a figure, but decide nothing
 			row.Against = series(valid).asMeasured(r.trials.main)
 			row.Against.Enough, row.Against.Significant = false, false
@@ -220,6 +229,9 @@ func (r *Investigation) compare(suspects []grid.Suspect, risk float64) (_ Row, r
 	if len(taken) < len(suspects) {
 		return Row{}, false
 	}
+	if short, ok := r.Grid.Shortened(head); ok {
+		return r.compareAtLength(head, short, suspects, risk/2)
+	}
 	sliced := r.Grid.ForSlices(head)
 	switch {
 	case !slices.ContainsFunc(suspects, changesBuffer):
@@ -231,6 +243,24 @@ func (r *Investigation) compare(suspects []grid.Suspect, risk float64) (_ Row, r
 		}
 	}
 	return r.compareAs(head, suspects, risk)
+}
+
+// compareAtLength judges a head whose trials are long. Once it leads, short pairs prove the gain, for as long as they show one.
+// They see only the start of a connection, so they rule nothing out and make no lever by themselves.
+func (r *Investigation) compareAtLength(head, short workload.PlannedCase, suspects []grid.Suspect, risk float64) (_ Row, runs bool) {
+	long, runs := r.compareAs(head, suspects, risk)
+	if !runs || !long.Leads() {
+		return long, runs
+	}
+	switch row, runs := r.compareAs(short, suspects, risk); {
+	case !runs || row.Obstacle != "":
+	case row.Against.Pairs == 0:
+		long.Head = short
+	case Gain(row.Against) >= LeastGain:
+		row.AtLength = long.Against
+		return row, true
+	}
+	return long, true
 }
 
 func (r *Investigation) compareAs(head workload.PlannedCase, suspects []grid.Suspect, risk float64) (_ Row, runs bool) {

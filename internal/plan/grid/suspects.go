@@ -77,8 +77,35 @@ func (g *Grid) ForSlices(head workload.PlannedCase) workload.PlannedCase {
 	return head
 }
 
+// HasLongTrials reports whether the case is a rate of Felix behind a link, whose warm-up and length the user has left open. Each
+// trial then waits for the congestion windows and outlasts the buffers, which takes half a minute.
+func (g *Grid) HasLongTrials() bool {
+	c := &g.Cells[0]
+	automatic := g.Investigation.Brief && c.Sizes.WarmupTime == 0 && c.Sizes.Warmup == nil
+	return automatic && c.Case.System == workload.SystemFelix && c.Case.Link.RTT > 0 && c.Case.MeasuresThroughput()
+}
+
+// Shortened returns c with the shortest trials that have a valid rate, if the grid HasLongTrials.
+func (g *Grid) Shortened(c workload.PlannedCase) (_ workload.PlannedCase, ok bool) {
+	const roundTrips = 40 // for a slow start, and for the lead to follow it
+	length := max(runsize.MinThroughputTime, roundTrips*c.Case.Link.RTT)
+	c.Name, c.Case.Load = c.Name+" (short)", workload.LoadSaturate
+	c.Sizes.WarmupTime, c.Sizes.Duration, c.Varied = length, length, slices.Concat(c.Varied, []string{"duration"})
+	var err error
+	c.Case, err = c.Case.Resolve()
+	return c, err == nil && g.HasLongTrials()
+}
+
+// IsShortened reports whether c comes from Shortened.
+func (g *Grid) IsShortened(c *workload.PlannedCase) bool {
+	return g.HasLongTrials() && c.Sizes.WarmupTime > 0
+}
+
 // BaseOf returns the unchanged case under the load of head.
 func (g *Grid) BaseOf(head *workload.PlannedCase) workload.PlannedCase {
+	if base, ok := g.Shortened(g.Cells[0]); ok && g.IsShortened(head) {
+		return base
+	}
 	if base, ok := saturated(g.Cells[0]); ok && head.Case.Load == base.Case.Load {
 		return base
 	}
@@ -193,7 +220,7 @@ func (s *gridSpec) fitSizes(c *workload.PlannedCase) (brief bool) {
 		needed := seconds(leastPublishes * float64(c.Case.Batch) / c.Case.Rate).Round(time.Millisecond)
 		c.Sizes.Duration = max(c.Sizes.Duration, needed, leastForTail)
 	case !c.Case.MeasuresThroughput():
-		c.Sizes.Duration = max(c.Sizes.Duration, leastForTail)
+		c.Sizes.Duration = max(c.Sizes.Duration, leastPublishes*c.Case.Link.RTT, leastForTail)
 	}
 	return true
 }

@@ -57,6 +57,8 @@ func TestSuspectsFollowTheCase(t *testing.T) {
 				"transport.gro=off; probe=relay", "", true}},
 		"a latency stays one": {grid.Choice{Flags: []grid.Level{level("batch", "1")}},
 			outline{"--duration 1s --warmup 200ms", "procs=1; procs=2; streams=4; " + felix + "; probe=echo-relay", "batches", true}},
+		"a round trip takes time": {grid.Choice{Flags: []grid.Level{level("batch", "1"), level("link", "rtt=50ms")}},
+			outline{"--duration 2.5s", "procs=1; procs=2; streams=4; " + felix + "; probe=echo-relay", "batches", true}},
 		"a low rate needs time": {grid.Choice{Flags: []grid.Level{level("batch", "1"), level("rate", "10")}},
 			outline{"--duration 5s --warmup 200ms", "procs=1; procs=2; streams=4; " + felix, "batches", true}},
 		"the user's total": {grid.Choice{Flags: []grid.Level{level("total", "90000")}},

@@ -81,11 +81,15 @@ func (d *Suspects) begin(cell int, done []session.Done) (first session.Trial, mo
 	if order := pairing.Orders([]string{pairing.Base, pairing.Head}, ofCell+1, d.Seed+uint64(cell)); !d.Listed && order[ofCell][0] == pairing.Head {
 		slices.Reverse(arms)
 	}
+	g := d.Head.Grid
+	if cell == 0 && g.HasLongTrials() { // the head would only tell whether the windows have blocked, which is not worth its time
+		arms = []*session.Arm{d.Base}
+	}
 	inTurns := cell > 0 && d.InTurns(cell) // the counters are those of a trial that has the machine to itself
 	var trials []session.Trial
 	for _, a := range arms {
 		t := session.Trial{Arm: a, Slot: session.Slot{Case: cell, Trial: pair + 1}, Attempt: 1, Attempts: 1, Pair: pair, Block: pair}
-		if c := &a.Grid.Cells[cell]; !inTurns && d.Head.Grid.Investigation.Brief && c.Case.MeasuresThroughput() {
+		if c := &a.Grid.Cells[cell]; !inTurns && g.Investigation.Brief && c.Case.MeasuresThroughput() && !g.IsShortened(c) {
 			t.Sizes = new(c.Sizes)
 			t.Sizes.Duration = 0 // without slices, only a run of automatic length is sure to outlast the buffers
 		}
@@ -96,7 +100,7 @@ func (d *Suspects) begin(cell int, done []session.Done) (first session.Trial, mo
 	}
 	if first = trials[0]; inTurns {
 		first.Others = trials[1:]
-	} else {
+	} else if len(trials) > 1 {
 		d.second = &trials[1]
 	}
 	return first, true

@@ -25,7 +25,7 @@ import (
 	"felix/presets"
 )
 
-// laboratory runs investigate/suspects in simulated time. A trial takes 1.2 s.
+// laboratory runs investigate/suspects in simulated time. A trial takes 1.2 s, unless takes says otherwise.
 type laboratory struct {
 	speed func(c *workload.PlannedCase) float64 // 1 is the usual; nil if all cases are equal
 	edit  func(c *workload.PlannedCase, r *runrecord.Record)
@@ -33,6 +33,7 @@ type laboratory struct {
 	// moody gives the machine a slow state that comes and goes, and makes one trial in twenty wild.
 	moody   bool
 	refuses func(c *workload.PlannedCase) bool
+	takes   func(workload.Sizes) time.Duration
 
 	arm    *session.Arm
 	random *rand.Rand
@@ -56,12 +57,17 @@ func (l *laboratory) open(t *testing.T, seed uint64, flags ...grid.Level) *labor
 
 // run goes on with a new design, as a resumed session does.
 func (l *laboratory) run(budget time.Duration) *suspect.Investigation {
-	const trialTime = 1200 * time.Millisecond
+	trialTime := func(t session.Trial) time.Duration {
+		if l.takes == nil {
+			return 1200 * time.Millisecond
+		}
+		return l.takes(optional.Or(t.Sizes, t.Arm.Grid.Cells[t.Case].Sizes))
+	}
 	g, base := l.arm.Grid, &session.Arm{Name: pairing.Base, Grid: &grid.Grid{}}
 	d := &Suspects{
 		Head: l.arm, Base: base, Pairs: g.Trials, Seed: l.random.Uint64(),
 		InTurns: func(cell int) bool { return session.TakeTurns(&base.Grid.Cells[cell], &g.Cells[cell]) },
-		HasTime: func(trials []session.Trial) bool { return time.Duration(len(trials))*trialTime <= budget },
+		HasTime: func(trials []session.Trial) bool { return time.Duration(len(trials))*trialTime(trials[0]) <= budget },
 		Admit: func(c workload.PlannedCase) (int, bool) {
 			if l.refuses != nil && l.refuses(&c) {
 				g.Investigation.Refused = append(g.Investigation.Refused, c.Key())
@@ -79,7 +85,7 @@ func (l *laboratory) run(budget time.Duration) *suspect.Investigation {
 			c.Sizes = optional.Or(t.Sizes, c.Sizes)
 			r := l.measure(&c, t.Slot.Trial)
 			r.Arm, r.Pair = &t.Arm.Name, &t.Pair
-			budget, l.done = budget-trialTime, append(l.done, session.Done{Trial: t, Record: r})
+			budget, l.done = budget-trialTime(t), append(l.done, session.Done{Trial: t, Record: r})
 		}
 	}
 	return suspect.Investigate(g, session.RecordsOf(l.done))
@@ -198,6 +204,50 @@ func TestSuspectsNameTheUsersSettings(t *testing.T) {
 			if got := changesWith(r, suspect.Lever); len(got) == 0 || got[0] != tt.want {
 				t.Errorf("%s, seed %d: the levers are %q", name, seed, got)
 			}
+		}
+	}
+}
+
+// Behind a link, a trial of automatic length takes 24 s.
+func TestSuspectsBehindALink(t *testing.T) {
+	const small = "transport.stream_recv_window=128KiB"
+	type outcome struct {
+		Levers      []string
+		Leads       bool
+		Long, Short int // trials
+	}
+	for name, tt := range map[string]struct {
+		load        string
+		long, short float64 // the gain without the small window
+		budget      time.Duration
+		want        outcome
+	}{
+		"short pairs prove the leader":       {"flood", 7, 30, 115 * time.Second, outcome{[]string{small}, false, 3, 8}},
+		"likewise at --rate max":             {"saturate", 7, 30, 115 * time.Second, outcome{[]string{small}, false, 3, 8}},
+		"the budget ends before that":        {"flood", 7, 30, 90 * time.Second, outcome{nil, true, 3, 2}},
+		"short pairs do not rule it out":     {"flood", 7, 1, 330 * time.Second, outcome{[]string{small}, false, 13, 2}},
+		"a gain only at the start is no use": {"flood", 1, 30, 130 * time.Second, outcome{nil, false, 5, 0}},
+	} {
+		var got outcome
+		l := laboratory{noise: 0.02}
+		l.takes = func(z workload.Sizes) time.Duration {
+			if z.Duration == 0 {
+				return 24 * time.Second
+			}
+			return z.WarmupTime + z.Duration + time.Second
+		}
+		l.speed = func(c *workload.PlannedCase) float64 {
+			gain, count := tt.long, &got.Long
+			if c.Sizes.Duration > 0 {
+				gain, count = tt.short, &got.Short
+			}
+			*count++
+			return speeds(map[string]float64{small: 1 / gain})(c)
+		}
+		r := l.open(t, 5, flags("payload=4096", "batch=64", "link=rtt=50ms", "load="+tt.load, small)...).run(tt.budget)
+		got.Levers, got.Leads = changesWith(r, suspect.Lever), r.Rows[0].Leads()
+		if diff := cmp.Diff(tt.want, got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
 }

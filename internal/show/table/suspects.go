@@ -14,7 +14,7 @@ import (
 	"felix/internal/small/phrase"
 )
 
-// SuspectsHeadline names the first lever, or says that there is none.
+// SuspectsHeadline names the first lever or the suspect that leads, or says that there is none.
 func SuspectsHeadline(r *suspect.Investigation) string {
 	if why := suspect.Obstacle(r.Base); why != "" {
 		return "no answer: the case has no valid trial: " + why
@@ -28,6 +28,9 @@ func SuspectsHeadline(r *suspect.Investigation) string {
 	if len(r.Rows) > 0 && r.Rows[0].TailLever {
 		return "lever for p99: " + leverText(&r.Rows[0], "p99", r.Rows[0].Tail)
 	}
+	if i := slices.IndexFunc(r.Rows, func(row suspect.Row) bool { return row.Leads() }); i >= 0 {
+		return "likely lever, with too few pairs to be sure: " + leverText(&r.Rows[i], SuspectsFigure(r), r.Rows[i].Against)
+	}
 	open, closed := r.Count(suspect.Open), r.Count(suspect.RuledOut)+r.Count(suspect.Harms)
 	all := phrase.Count(open+closed, "suspect")
 	if open == 0 {
@@ -37,7 +40,11 @@ func SuspectsHeadline(r *suspect.Investigation) string {
 }
 
 func leverText(row *suspect.Row, figure string, c estimate.Comparison) string {
-	return fmt.Sprintf("%s%s, %s%s", phrase.Either(row.Undoes(), "", "with "), SuspectChange(row.Suspects...), gainText(figure, c), row.Unvaried.Suffix())
+	gain := gainText(figure, c)
+	if row.AtLength.Pairs > 0 {
+		gain = fmt.Sprintf("%s; in short trials it is %s, n=%d", gainText(figure, row.AtLength), c, c.Pairs)
+	}
+	return fmt.Sprintf("%s%s, %s%s", phrase.Either(row.Undoes(), "", "with "), SuspectChange(row.Suspects...), gain, row.Unvaried.Suffix())
 }
 
 func leastGain() string { return fmt.Sprintf("%.0f %%", 100*(suspect.LeastGain-1)) }
@@ -155,6 +162,9 @@ func SuspectsRemarks(r *suspect.Investigation) (remarks []display.Remark) {
 		add("relay", "%s", relayText(r))
 	}
 	for _, row := range r.Rows {
+		if row.AtLength.Pairs > 0 {
+			add("short", "%s: its row is of short trials; at full length it has %s, n=%d", row.Name(), row.AtLength.Percent(), row.AtLength.Pairs)
+		}
 		for _, sentence := range row.Unvaried.Sentences() {
 			add("also", "%s: %s", SuspectChange(row.Suspects...), sentence)
 		}

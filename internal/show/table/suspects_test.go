@@ -86,14 +86,24 @@ not tested  quic-go has no setting for pacing
 
 func TestHeadline(t *testing.T) {
 	for want, r := range map[string]*suspect.Investigation{
-		"no answer: the case was not measured":                                                                       judged(t, 0, nil),
-		"no lever: none of 5 suspects gains 10 %":                                                                    judged(t, 99, nil),
-		"no lever so far: of 5 suspects, 2 cannot gain 10 %, and 3 are open":                                         judged(t, 9, nil),
-		"lever: with broker.core_shards=2, the rate is 50.0 % higher [50.0, 50.0], n=8, with unequal server threads": judged(t, 99, map[string]float64{"broker.core_shards=2": 150}),
+		"no answer: the case was not measured":                                                                              judged(t, 0, nil),
+		"no lever: none of 5 suspects gains 10 %":                                                                           judged(t, 99, nil),
+		"no lever so far: of 5 suspects, 2 cannot gain 10 %, and 3 are open":                                                judged(t, 9, nil),
+		"likely lever, with too few pairs to be sure: without transport.gso=off (FELIX_GSO), the rate is 300 % higher, n=1": judged(t, 2, map[string]float64{"transport.gso=off": 25}),
+		"lever: with broker.core_shards=2, the rate is 50.0 % higher [50.0, 50.0], n=8, with unequal server threads":        judged(t, 99, map[string]float64{"broker.core_shards=2": 150}),
 	} {
 		if got := table.SuspectsHeadline(r); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
+	}
+}
+
+func TestHeadlineHasTheGainAtBothLengths(t *testing.T) {
+	r := judged(t, 99, map[string]float64{"transport.gso=off": 50})
+	r.Rows[0].AtLength = judged(t, 2, map[string]float64{"transport.gso=off": 25}).Rows[0].Against
+	const want = "lever: without transport.gso=off (FELIX_GSO), the rate is 300 % higher, n=1; in short trials it is 100 % higher [100, 100], n=8"
+	if diff := cmp.Diff(want, table.SuspectsHeadline(r)); diff != "" {
+		t.Errorf("-want +got:\n%s", diff)
 	}
 }
 

@@ -2,6 +2,7 @@ package run
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -23,6 +24,7 @@ import (
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 	"felix/matrix/internal/cmd"
+	"felix/presets"
 )
 
 // investigation runs a grid that has suspects. Unlike that of other grids, its next trial depends on the results so far.
@@ -109,7 +111,7 @@ func (v investigation) run() (*absolute.RunVerdict, error) {
 	v.pairs.InTurns, v.pairs.HasTime, v.pairs.Admit = v.inTurns, v.hasTime, v.admit
 	v.pairs.Mirror(s.Done)
 	v.readCounters()
-	runErr := s.Run(v.pairs)
+	runErr := v.runWithinBudget()
 	v.Live.Show("")
 	if err := errors.Join(runErr, s.End()); err != nil {
 		return nil, s.WithDiskHint(err)
@@ -123,6 +125,26 @@ func (v investigation) run() (*absolute.RunVerdict, error) {
 		v.Log(s.ResumeHint())
 	}
 	return v.judgeRun(v.trialsToJudge()), nil
+}
+
+// runWithinBudget stops a trial that outlasts the budget, because a change can make a trial far longer than any before it.
+func (v investigation) runWithinBudget() error {
+	const grace = time.Second
+	s, usersStop := v.session, v.session.Stop
+	if v.budget == 0 {
+		return s.Run(v.pairs)
+	}
+	soft, cancel := context.WithDeadline(usersStop.Soft, v.began.Add(v.budget))
+	defer cancel()
+	hard, cancel := context.WithDeadline(usersStop.Hard, v.began.Add(v.budget+grace))
+	defer cancel()
+	s.Stop.Soft = soft
+	if v.grid.Cells[0].Case.System == workload.SystemFelix && v.pairs.Head.Target.IsZero() { // any other server must be cleaned up
+		s.Stop.Hard = hard
+	}
+	err := s.Run(v.pairs)
+	s.Stop, v.outOfTime = usersStop, v.outOfTime || errors.Is(soft.Err(), context.DeadlineExceeded)
+	return err
 }
 
 func (v investigation) result() *suspect.Investigation {
@@ -177,6 +199,9 @@ func (v investigation) timeFor(t session.Trial) time.Duration {
 		}
 	}
 	c := t.Arm.Grid.Cells[t.Case]
+	if v.grid.IsShortened(&c) { // the long trials have taught the model nothing about it
+		return presets.Model().Trial(&c)
+	}
 	c.Sizes = optional.Or(t.Sizes, c.Sizes)
 	return v.session.Model.Trial(&c)
 }
@@ -216,7 +241,7 @@ func (v investigation) save() {
 // readCounters notes in the grid which suspects the first pair rules out. It needs the whole records, which Done does not keep.
 func (v investigation) readCounters() {
 	s := v.session
-	if len(s.Done) < 2 || slices.ContainsFunc(s.Done, func(d session.Done) bool { return d.Arm == v.pairs.Head && d.Case > 0 }) {
+	if len(s.Done) == 0 || slices.ContainsFunc(s.Done, func(d session.Done) bool { return d.Arm == v.pairs.Head && d.Case > 0 }) {
 		return
 	}
 	records, err := store.NewSessionReader(v.Logf).All(s.Stored, store.RecordsFile)

@@ -23,6 +23,7 @@ import (
 	"felix/internal/build"
 	"felix/internal/cli/caseflags"
 	"felix/internal/plan/workload"
+	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/small/optional"
@@ -156,6 +157,8 @@ func behave(behaviour string, c workload.Case, seed uint64, out string) int {
 	case "invalid":
 		r.Valid, r.Reasons = false, []string{"unaccounted: 3 deliveries"}
 		fmt.Fprintln(os.Stderr, "latencydemo: INVALID RUN")
+	case "undersized":
+		r.Invalidate(finding.CodeUndersized.Reason("undersized: lasted 1s"))
 	case "noisy-first": // the first two trials of the cell are noisy
 		if n <= 2 {
 			r.Host.Noise.Grade = "noisy"

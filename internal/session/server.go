@@ -298,21 +298,28 @@ func (s *Session) check(a *Arm, failed func(endedTrial) error) error {
 	if !named || len(s.Stored.Launch) > 0 { // the server may be reachable only from the machines of the trials
 		return nil
 	}
-	t := Trial{Arm: a, Slot: Slot{Trial: 1}, Attempt: 1, Attempts: 1}
-	p := Process{Binary: a.Binary, Args: t.processArgs([]string{"--" + CheckFlag}), Env: a.environOf(t.gridCase()), Timeout: s.timeout(t)}
-	p.Env = append(p.Env, TrialsFollowEnv+"=1")
-	e, err := p.Run(s.Stop)
+	ended, err := s.runCheck(Trial{Arm: a, Slot: Slot{Trial: 1}, Attempt: 1, Attempts: 1}, TrialsFollowEnv+"=1")
 	switch {
 	case err != nil || s.Stop.Soft.Err() != nil:
 		return cmp.Or(err, s.Stop.Soft.Err())
-	case e.ExitCode == 0:
+	case ended.ExitCode == 0:
 		return nil
 	}
-	ended := endedTrial{Trial: t, process: p, Ending: e}
-	if err := cmp.Or(ended.damage(), ended.setupError()); err != nil {
+	if err := cmp.Or(ended.damage(), ended.setupError()); err != nil || s.takesAnotherCase(&ended) {
+		return err
+	}
+	if err := cmp.Or(s.runErr, s.Stop.Soft.Err()); err != nil {
 		return err
 	}
 	return failed(ended)
+}
+
+// runCheck runs latencydemo with CheckFlag in place of t. env is added to its environment.
+func (s *Session) runCheck(t Trial, env ...string) (endedTrial, error) {
+	p := Process{Binary: t.Arm.Binary, Args: t.processArgs([]string{"--" + CheckFlag}), Env: t.Arm.environOf(t.gridCase()), Timeout: s.timeout(t)}
+	p.Env = append(p.Env, env...)
+	e, err := p.Run(s.Stop)
+	return endedTrial{Trial: t, process: p, Ending: e}, err
 }
 
 // setupError returns an error if the command of --setup has failed for t. It would do so for every further trial.
@@ -327,7 +334,7 @@ func (t *endedTrial) setupError() error {
 // goneServerError returns an error if t found no server at the address of a running one. All further trials would fail in
 // the same way, and say nothing about the system.
 func (s *Session) goneServerError(t *endedTrial) error {
-	if !t.foundNoServer() || s.RecordGone || t.isScout() { // a sound server may refuse a scout
+	if s.markRefusedCase(t) || !t.foundNoServer() || s.RecordGone || t.isScout() { // a sound server may refuse a scout
 		return nil
 	}
 	if othersMayFit := len(s.Done) > 0 || len(t.Arm.Plans) > 1; othersMayFit && t.code() == finding.CodeNoRoom {

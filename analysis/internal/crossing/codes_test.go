@@ -72,6 +72,7 @@ var classes = map[finding.Code]class{
 	finding.CodeFaultCommand:       innocent,
 	finding.CodeHarmed:             innocent,
 	finding.CodeNoRoom:             innocent,
+	finding.CodeCaseRefused:        innocent,
 	finding.CodeOthersPublish:      innocent,
 	finding.CodeSetupCommand:       innocent,
 	finding.CodeSubscribersBusy:    innocent,

@@ -10,47 +10,42 @@ import (
 	"felix/internal/small/phrase"
 )
 
-// Undersized says why the total of a case is too small for a valid rate, or returns "". Unless that is certain, it depends on the
-// speed of the server.
-func Undersized(c *workload.PlannedCase) (why string, certain bool) {
-	z := &c.Sizes
-	if z.Total == 0 || !mustBeSized(c) {
+// speedMargin is how much faster than the estimate a server may be. A length that is undersized even then is hopeless.
+const speedMargin = 10
+
+// Undersized says why the total or the duration of a case is too small for a valid rate, or returns "". It asks the rule that
+// judges a finished run. Unless the case is hopeless, the outcome depends on the speed of the server.
+//
+// Trials in slices may have any duration.
+func Undersized(c *workload.PlannedCase, inSlices bool) (why string, hopeless bool) {
+	if !mustBeSized(c) {
 		return "", false
 	}
+	z := &c.Sizes
 	sizing := runsize.Sizing{
 		MaxDeliveries: cmp.Or(z.MaxDeliveries, workload.DefaultMaxDeliveries),
 		Saturating:    c.Case.Load == workload.LoadSaturate, Given: true,
 	}.For(&c.Case)
-	batch := int64(c.Case.Batch * c.Case.AllPublishers())
-	messages := z.Total + batch - 1 // each publisher may complete its last batch
-	fails := func(elapsed time.Duration) bool {
+	fails := func(messages int64, elapsed time.Duration) bool {
 		grade, _ := sizing.Grade(runsize.RunProgress{
 			RunBytes: messages * int64(sizing.MessageBytes), Deliveries: messages * int64(max(1, c.Case.Fanout)), Elapsed: elapsed,
 		})
 		return grade == runsize.GradeUndersized
 	}
-	total := float64(z.Total)
+	rate := messagesPerSec(&c.Case)
+	whole := z.Total + int64(c.Case.Batch*c.Case.AllPublishers()) - 1 // each publisher may complete its last batch
+	brief := !inSlices && 0 < z.Duration && z.Duration < sizing.MinTime()
+	inDuration := int64(rate * z.Duration.Seconds())
 	switch {
-	case fails(sizing.MinTime()):
+	case z.Total > 0 && fails(whole, sizing.MinTime()):
 		return fmt.Sprintf("total %d is undersized: its %s fit into buffers", z.Total, workload.MB(z.Total*int64(sizing.MessageBytes))), true
-	case fails(seconds(total / messagesPerSec(&c.Case))):
-		return fmt.Sprintf("total %d is undersized above %s msg/s", z.Total, phrase.Thousands(total/sizing.MinTime().Seconds())), false
+	case brief && fails(inDuration, z.Duration):
+		return fmt.Sprintf("duration %v is undersized below %s MB/s: give at least %v", z.Duration,
+			phrase.InMB(runsize.LeastGivenBytes/z.Duration.Seconds()), sizing.MinTime()), fails(speedMargin*inDuration, z.Duration)
+	case z.Total > 0 && fails(whole, seconds(float64(z.Total)/rate)):
+		return fmt.Sprintf("total %d is undersized above %s msg/s", z.Total, phrase.Thousands(float64(z.Total)/sizing.MinTime().Seconds())), false
 	}
 	return "", false
-}
-
-// TooBrief says why the duration of a case is likely too short for a valid rate, or returns "". It is not for trials in slices.
-func TooBrief(c *workload.PlannedCase) string {
-	z := &c.Sizes
-	least := runsize.Sizing{Saturating: c.Case.Load == workload.LoadSaturate}.For(&c.Case).MinTime()
-	if z.Duration == 0 || z.Duration >= least || !mustBeSized(c) {
-		return ""
-	}
-	neededPerSec := float64(runsize.LeastGivenBytes) / z.Duration.Seconds()
-	if messagesPerSec(&c.Case)*float64(c.Case.MessageBytes()) >= neededPerSec {
-		return ""
-	}
-	return fmt.Sprintf("duration %v is undersized below %s MB/s: leave it out", z.Duration, phrase.InMB(neededPerSec))
 }
 
 func mustBeSized(c *workload.PlannedCase) bool {

@@ -106,6 +106,8 @@ var (
 	CodeHarmed = reason("harmed", BlameCase, CauseUnsuitableCase, "tell those who use the server, and measure a copy of it")
 	// The server or this machine had too little room. The bench refused or stopped the load or, in a warning, held it back for a moment.
 	CodeNoRoom = reason("no-room", BlameCase, CauseUnsuitableCase, "make the load smaller, or measure a server with more room")
+	// The user's server refused this case, such as the size of its messages, while it took another case of the session.
+	CodeCaseRefused = reason("case-refused", BlameCase, CauseUnsuitableCase, "leave the case out, or raise the server's limit")
 	// Somebody else published to a stream that the user has named on a server in use. The bench refused or stopped the load.
 	CodeOthersPublish = reason("others-publish", BlameCase, CauseUnsuitableCase, "leave out --stream")
 	// A signal from another program ended the trial.

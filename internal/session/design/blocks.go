@@ -2,6 +2,7 @@ package design
 
 import (
 	"math/rand/v2"
+	"slices"
 
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
@@ -32,6 +33,7 @@ type Blocks struct {
 	Fits func(session.Slot) bool
 
 	results map[session.Slot]slotResult // the attempts so far; updated by Count
+	leftOut []int                       // the cases that get no further trial
 	counted int                         // number of finished trials already added to results
 
 	queue         []session.Slot // slots left in the current block or round of repeats
@@ -54,6 +56,21 @@ func (b *Blocks) Next(done []session.Done) (t session.Trial, more bool) {
 	}
 }
 
+// LeaveOut gives a case no further trial.
+func (b *Blocks) LeaveOut(caseIndex int) { b.leftOut = append(b.leftOut, caseIndex) }
+
+// NumLeftOut returns how many of the first trials of all cases will not run because of LeaveOut.
+func (b *Blocks) NumLeftOut(trials int) (n int) {
+	for _, caseIndex := range b.leftOut {
+		for trial := 1; trial <= trials; trial++ {
+			if !b.Filled(session.Slot{Case: caseIndex, Trial: trial}) {
+				n++
+			}
+		}
+	}
+	return n
+}
+
 // BlockOf returns the number of the block that holds s.
 func (b *Blocks) BlockOf(s session.Slot) int { return blockOf(s.Trial, b.PerBlock) }
 
@@ -70,6 +87,10 @@ func blockOf(number, perBlock int) int {
 func (b *Blocks) nextSlot() (s session.Slot, found bool) {
 	for len(b.queue) > 0 {
 		s = b.queue[0]
+		if slices.Contains(b.leftOut, s.Case) {
+			b.queue = b.queue[1:]
+			continue
+		}
 		if b.repeatRounds > 0 { // a round of repeats tries each slot once
 			b.queue = b.queue[1:]
 			return s, true
@@ -126,7 +147,7 @@ func (b *Blocks) slotsToRepeat() []session.Slot {
 	for trial := 1; trial <= b.Trials; trial++ {
 		for caseIndex := range b.Arm.Grid.Cells {
 			s := session.Slot{Case: caseIndex, Trial: trial}
-			if r := b.results[s]; r.noisy() && r.repeats < b.RepeatNoisy {
+			if r := b.results[s]; r.noisy() && r.repeats < b.RepeatNoisy && !slices.Contains(b.leftOut, caseIndex) {
 				noisy = append(noisy, s)
 			}
 		}
@@ -141,7 +162,7 @@ func (b *Blocks) Left(block int) []session.Slot {
 	size := max(1, b.PerBlock)
 	for _, caseIndex := range b.caseOrder(block) {
 		for trial := (block-1)*size + 1; trial <= min(block*size, b.Trials); trial++ {
-			if s := (session.Slot{Case: caseIndex, Trial: trial}); !b.Filled(s) {
+			if s := (session.Slot{Case: caseIndex, Trial: trial}); !b.Filled(s) && !slices.Contains(b.leftOut, caseIndex) {
 				left = append(left, s)
 			}
 		}

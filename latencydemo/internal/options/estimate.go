@@ -38,10 +38,8 @@ func AnnounceLength(stderr io.Writer, o *Options, p *runplan.Plan) {
 // Undersized says why the length that the user has given to p is likely too small for a valid rate, or returns "".
 func (o *Options) Undersized(p *runplan.Plan) string {
 	cell := workload.PlannedCase{Case: p.Case, Sizes: o.GivenSizes}
-	if why, _ := grid.Undersized(&cell); why != "" || p.Sizes.Turn.Sliced {
-		return why
-	}
-	return grid.TooBrief(&cell)
+	why, _ := grid.Undersized(&cell, p.Sizes.Turn.Sliced)
+	return why
 }
 
 // estimate returns the time of all trials, and advice on what takes most of it.

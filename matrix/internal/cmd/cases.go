@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -101,33 +102,31 @@ func (o *Options) CheckServer(g *grid.Grid, t deployment.Target) error {
 // Unchecked ends the plan of a dry run that has no latencydemo to ask.
 const Unchecked = "unchecked  a dry run builds no latencydemo, which may refuse cases, settings or unequal guarantees"
 
-// CheckSizes returns an error if a case can have no valid trial for its total. Otherwise it warns of the first that may have none.
+// CheckSizes returns an error if the total or the duration leaves an arm no case with a valid trial. Otherwise it warns of the
+// first case that may have none, unless matrix run leaves that out.
 func (c *Console) CheckSizes(arms []*session.Arm) error {
-	const hint = "raise total, or leave it out; for the latency of so few messages, give a rate"
-	warning := ""
+	const hint = "raise total or duration, or leave both out; for the latency of so few messages, give a rate"
+	compares, warning := len(arms) > 1, ""
 	for _, a := range arms {
-		for _, planned := range a.Grid.Cells {
-			why, certain := grid.Undersized(&planned)
-			if certain {
-				return cli.Usagef(hint, "%s: %s", planned.Name, why)
+		cells, refusals := a.Grid.Cells, []string{}
+		if a.Grid.Investigation != nil { // it cannot do without its case
+			cells = cells[:1]
+		}
+		for _, planned := range cells {
+			why, hopeless := grid.Undersized(&planned, compares && runsize.CanSlice(&planned.Case))
+			if hopeless {
+				refusals = append(refusals, planned.Name+": "+why)
 			}
-			if mayBeSliced := len(arms) > 1 && runsize.CanSlice(&planned.Case); why == "" && !mayBeSliced {
-				why = grid.TooBrief(&planned)
+			if why != "" && (compares || !hopeless) {
+				warning = cmp.Or(warning, "warning: "+planned.Name+": "+why)
 			}
-			if why != "" && warning == "" {
-				warning = "warning: " + planned.Name + ": " + why
-			}
+		}
+		if len(refusals) > 0 && len(refusals) == len(cells) {
+			return cli.Usagef(hint, "%s", refusals[0])
 		}
 	}
 	if warning != "" {
 		c.Log(warning)
 	}
 	return nil
-}
-
-// WarnOfSizes is CheckSizes for a session that runs, because its other cases may be valid.
-func (c *Console) WarnOfSizes(arms []*session.Arm) {
-	if err := c.CheckSizes(arms); err != nil {
-		c.Logf("warning: %v", err)
-	}
 }

@@ -128,7 +128,9 @@ func (x *Engine) createSession() error {
 	x.adopt(final)
 	x.Description = x.describe(x.Dir())
 	x.Session.SayWarnings()
-	x.WarnOfSizes(x.Session.Arms)
+	if err := x.CheckSizes(x.Session.Arms); err != nil {
+		return err
+	}
 	if err := x.Description.Write(x.Dir()); err != nil {
 		return err
 	}

@@ -50,7 +50,7 @@ func newPlan(r *runner) *plan {
 		cold:     r.session.ColdWarmup,
 	}
 	r.design.Count(r.session.Done) // so that Left omits the trials that are already recorded
-	p.recorded = p.trials * len(r.grid.Cells)
+	p.recorded = p.trials*len(r.grid.Cells) - r.design.NumLeftOut(p.trials)
 	for number := range r.design.NumBlocks() {
 		block := r.design.Left(number + 1)
 		p.recorded -= len(block)

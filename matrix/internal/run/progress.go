@@ -2,6 +2,7 @@ package run
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -153,11 +154,17 @@ func (p *progress) add(repeats []session.Slot) {
 }
 
 // dropRest removes all remaining trials, which will not run.
-func (p *progress) dropRest() {
+func (p *progress) dropRest() { p.drop(func(session.Slot) bool { return true }) }
+
+// dropCase removes the remaining trials of one case.
+func (p *progress) dropCase(cell int) { p.drop(func(s session.Slot) bool { return s.Case == cell }) }
+
+func (p *progress) drop(isDropped func(session.Slot) bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.total -= len(p.left)
-	p.left = nil
+	p.left = slices.DeleteFunc(p.left, isDropped)
+	p.total += len(p.left)
 	p.estimateEnd()
 }
 

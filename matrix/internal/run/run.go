@@ -31,6 +31,9 @@ func Command(c *cmd.Console, args []string) (int, error) {
 	if err := cmp.Or(r.checkCapacity(), r.checkLimits(), r.checkInvestigation()); err != nil {
 		return 0, err
 	}
+	if err := r.checkSizes(); err != nil {
+		return 0, err
+	}
 	release := c.WatchStops()
 	defer release()
 	r.session.Stop = c.Stops
@@ -103,10 +106,7 @@ func (r *runner) dryRun() (err error) {
 	unchecked := !r.resumed && r.source.File == ""
 	if r.resumed {
 		err = r.session.ReadDone(nil) // nil: exclude no records
-	} else if !r.choosesLengths() {
-		err = r.CheckSizes(r.session.Arms)
-	}
-	if err == nil && !r.resumed && !unchecked {
+	} else if !unchecked {
 		err = r.checkGivenProgram()
 	}
 	if err != nil {
@@ -184,6 +184,7 @@ func (r *runner) trialEnded(trial session.Done) {
 	r.design.Count(r.session.Done)          // brings the design up to date with the finished trials
 	complete := r.design.Filled(trial.Slot) // the trial was measured, or has no retries left
 	r.progress.finish(trial, complete)
+	r.leaveOutAfter(trial)
 	failed := trial.Record.Outcome() == runrecord.Failed
 	if !complete && failed && !r.stopRequested() {
 		cell := r.grid.Cells[trial.Case]
@@ -206,17 +207,21 @@ func (r *runner) summarise() (incomplete bool) {
 	recorded := trials.Valid + trials.Invalid + trials.Failed
 	text := fmt.Sprintf("%d of %d trials recorded: %d valid, %d invalid, %d failed, %d noisy",
 		recorded, planned, trials.Valid, trials.Invalid, trials.Failed, trials.Noisy)
+	leftOut := r.design.NumLeftOut(trialsPerCell)
+	if leftOut > 0 {
+		text += fmt.Sprintf("; %d left out", leftOut)
+	}
 	if failedAttempts > 0 {
 		percent := 100 * float64(failedAttempts) / float64(attempts)
 		text += fmt.Sprintf("; %d of %d attempts failed (%.1f %%)", failedAttempts, attempts, percent)
 	}
 	r.Log(text)
 	r.Log("session " + r.session.Stored.SessionID + " in " + r.session.Stored.Dir)
-	if recorded < planned {
+	if recorded+leftOut < planned {
 		r.Log(r.session.ResumeHint())
 	}
 	// Trials that the budget has dropped are a failure only if they leave a case without any.
-	return r.stopRequested() && recorded < planned || r.outOfTime && len(r.design.Left(1)) > 0
+	return leftOut > 0 || r.stopRequested() && recorded < planned || r.outOfTime && len(r.design.Left(1)) > 0
 }
 
 // addNote adds text to the notes in session.json. If the write fails, the session stops and Run returns the error.

@@ -170,9 +170,6 @@ func (r *runner) createSession() error {
 		return err
 	}
 	r.session.SayWarnings()
-	if !r.choosesLengths() {
-		r.WarnOfSizes(r.session.Arms)
-	}
 	if err := cmd.WriteJSON(r.session.Stored.Dir, store.GridFile, r.grid); err != nil {
 		return err
 	}

@@ -73,6 +73,10 @@ func (g *Guard) Admit() (notices finding.Findings, err error) {
 		}
 	}
 	for _, s := range g.sites {
+		if s.lostConnection() && !s.AllowUnchecked { // no doubt about the load: it could not run either
+			return nil, cli.Usagef("try again when the server answers; it may limit its connections",
+				"%sask the server for its free memory and disk space: %w", s.Label, s.err)
+		}
 		accepted, err := s.allDoubts().Admit(s.AllowUnchecked)
 		if err != nil {
 			return nil, err

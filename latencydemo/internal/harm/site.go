@@ -3,8 +3,11 @@ package harm
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"slices"
+	"syscall"
 	"time"
 
 	"felix/latencydemo/driver"
@@ -86,6 +89,12 @@ func (s *site) look(ctx context.Context, settled, delivered int64, lacking func(
 	for len(s.history) > 1 && now.at.Sub(s.history[1].at) > oldest+socketTime {
 		s.history = s.history[1:]
 	}
+}
+
+// lostConnection reports whether the latest look has failed because the server refused or closed its connection.
+func (s *site) lostConnection() bool {
+	ends := []error{io.EOF, io.ErrUnexpectedEOF, syscall.ECONNREFUSED, syscall.ECONNRESET, syscall.EPIPE}
+	return slices.ContainsFunc(ends, func(end error) bool { return errors.Is(s.err, end) })
 }
 
 // allDoubts adds to those of the looks that the latest has failed.

@@ -45,6 +45,7 @@ type Subscription struct {
 	stopNoticed atomic.Bool // asks the holder of nextMu to call readAheadToEnd
 	resuming    atomic.Bool // readLoop is looking for a new event stream
 	readAll     atomic.Bool // readLoop has ended
+	behind      atomic.Bool // Next has not had to wait since the backlog of a handover arrived
 
 	// Owned by readLoop while it runs, and otherwise guarded by nextMu.
 	in       *frameReader // reads frames from source

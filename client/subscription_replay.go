@@ -115,6 +115,9 @@ func (p *replayPace) reportIfDue() {
 
 // reportWait records that Next has run out of messages. The caller holds s.nextMu.
 func (s *Subscription) reportWait() {
+	if s.behind.Load() {
+		s.behind.Store(false)
+	}
 	switch p := s.pace; {
 	case p == nil:
 	case p.ctx.Err() != nil:
@@ -184,8 +187,10 @@ func (s *Subscription) sparesReplay(ev *Events) bool {
 	switch read := s.stats.DeliveredMsgs; {
 	case r.pace != nil:
 		r.pace.arrived = s.account.cost
-	case ev.BaseOffset < max(r.backlogEnd, source.first.Offset+source.replayed):
-	case s.queue.frames.Len() == 0:
+	case ev.BaseOffset < r.backlogEnd:
+		s.behind.Store(true)
+	case ev.BaseOffset < source.first.Offset+source.replayed:
+	case s.queue.frames.Len() == 0 && !s.behind.Load():
 		r.active = false
 	case r.trend.TooSlow(time.Since(r.began), read+s.stats.QueuedMsgs, read):
 		s.giveUpReplay(ev.BaseOffset)

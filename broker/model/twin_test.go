@@ -56,6 +56,9 @@ func TestLatecomerIsNoWorseOffInKnownRaces(t *testing.T) {
 		"a long rest in a long replay": {
 			ring: wholeRing, capacity: 8, history: 100, batch: 500, burst: 1, every: 50 * ms, speed: 4, rests: []rest{{lasts: 6 * time.Second}},
 		},
+		"a reload after the only message that has waited for a new connection": {
+			ring: wholeRing, capacity: 8, reconnects: true, history: 1, batch: 1, burst: 1, every: 20 * ms, rests: reload,
+		},
 		"a slow reader reconnects": {
 			ring: 1024, policy: client.PolicyDropOld, capacity: 16, reconnects: true, batch: 1, burst: 1, every: 10 * ms, speed: 0.5,
 		},

@@ -212,6 +212,7 @@ var packageGroups = []struct {
 	{"felix/internal/felix/rawcall", noGroup}, // attributed to its caller
 	{"felix/internal/felix/fifo", noGroup},    // attributed to its caller, the broker or the client
 	{"felix/internal/felix/lag", noGroup},     // likewise
+	{"felix/internal/felix/resend", noGroup},  // likewise
 	{"felix/internal/small/enum", noGroup},
 	{"felix/internal/small/optional", noGroup},
 	{"felix/internal/small/phrase", noGroup},

@@ -33,7 +33,8 @@ func credentialsHint(err error) string {
 	case errors.Is(err, client.ErrCertificate):
 		return "trust the broker's certificate with --tls-ca FILE (brokerd --dev DIR writes DIR/cert.pem) " +
 			"or --tls-pin SHA256"
-	case errors.As(err, &auth) && !auth.Expired.IsZero(), errors.Is(err, client.ErrTokenExpired):
+	case errors.As(err, &auth) && !auth.Expired.IsZero(),
+		auth == nil && errors.Is(err, client.ErrAuth): // client.ErrTokenExpired, which the client of the last release lacks
 		return "get a new token for --token FILE; brokerd --dev DIR writes one at each start, valid for a day"
 	case errors.Is(err, client.ErrAuth):
 		return "give a --tenant that the broker knows, and --token FILE of the same tenant " +

@@ -194,6 +194,8 @@ func (f *draft) spec(now time.Time) (verdict.Spec, error) {
 		NoiseFloor: f.NoiseFloor,
 		Scouting:   f.Scouts != "" && !slices.Contains(f.Grids, f.Scouts),
 		Now:        now,
+
+		WithoutFiles: true,
 	}
 	for _, pairs := range f.Looks {
 		s.Looks = append(s.Looks, int(pairs))

@@ -46,7 +46,7 @@ limits:
 			runrecord.P99: {Fail: 0.2, Pass: 0.3, Floor: 5e6}, runrecord.PeakRSSBytes: {Fail: 0.25, Pass: 0.25},
 			runrecord.P50: {Fail: 0.15, Pass: 0.15}, runrecord.CPUSecondsPerGB: {Fail: 0.04, Pass: 0.04},
 		},
-		Retire: true,
+		Retire: true, WithoutFiles: true,
 		Limits: []absolute.Limit{
 			{Metric: runrecord.P99, Bound: 5e6},
 			{Metric: runrecord.P999, Bound: 1.5e6, Where: []string{"fanout=10", "payload=4KiB"}},

@@ -120,6 +120,7 @@ waivers: [{metric: p50_ns, cell: c, ceiling: 0.3, reason: known, expiry: 2027-01
 	}
 	want := verdict.Spec{
 		Looks: []int{12, 20}, Alpha: 0.1, FailMargin: 0.03, PassMargin: 0.06, MaxDropped: 0.1, Metrics: []runrecord.Metric{runrecord.P50},
+		WithoutFiles: true,
 		Guards:       []verdict.Guard{{Metric: runrecord.P50, Where: []string{"fanout=10"}}},
 		AllowMissing: []string{"x"}, Inconclusive: verdict.FailInconclusive, NoiseFloor: verdict.NoiseFloor{"p50_ns": 0.04}, Now: now,
 		Waivers: []verdict.Waiver{{Metric: runrecord.P50, Case: "c", Ceiling: 0.3, Reason: "known", Expiry: time.Date(2027, 1, 31, 0, 0, 0, 0, time.UTC)}},

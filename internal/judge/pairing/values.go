@@ -48,10 +48,7 @@ func Judged(pairs []*Pair, m runrecord.Metric) Values {
 		return soak(pairs, m)
 	}
 	figure := m.Judged
-	switch {
-	case LeavesFilesOut(pairs, m):
-		figure = runrecord.PeakDataBytes.Value
-	case ClientDelaysIn(pairs, m).Found():
+	if ClientDelaysIn(pairs, m).Found() {
 		figure = m.Value
 	}
 	v := Values{Inverted: m.HigherIsBetter()}

@@ -13,6 +13,19 @@ import (
 // Those pages can differ by 4 MB between equal builds for a whole session.
 const RSSFloorBytes = 5e6
 
+// leavesFilesOut reports whether m is the server's peak RSS, and the case judges that without the pages of files. How many pages of
+// a program the kernel maps depends on how its file was built or copied. Different systems are compared whole, because there a
+// larger program is a true cost.
+func (e *examinedCase) leavesFilesOut(m runrecord.Metric) bool {
+	if m != runrecord.PeakRSSBytes || !e.withoutFiles || len(e.validPairs) == 0 {
+		return false
+	}
+	unknown := func(r *runrecord.Record) bool { return m.Value(r) > 0 && r.Server().FileRSSBytes == nil }
+	return !slices.ContainsFunc(e.validPairs, func(p *pairing.Pair) bool {
+		return p.Base.Case.System != p.Head.Case.System || unknown(p.Base) || unknown(p.Head)
+	})
+}
+
 func isMemory(m runrecord.Metric) bool { return m.Info().Kind == runrecord.MemoryMetric }
 
 func withoutMemory(metrics []runrecord.Metric) []runrecord.Metric {

@@ -25,6 +25,8 @@ type examinedCase struct {
 	scouted    bool // and need not be proved
 	isLong     bool // and takes minutes
 
+	withoutFiles bool // see Spec.WithoutFiles
+
 	// What a judge has found.
 	open     bool     // something in it has neither passed nor failed
 	lingers  bool     // it needs no more pairs to pass, but gets some if there is time
@@ -38,7 +40,7 @@ func (e *examinedCase) mainMetric() runrecord.Metric { return e.paired.Case.Comp
 // examine checks the pairs of a case, not counting the warm-up pair.
 func (s *Spec) examine(c *pairing.PairedCase) examinedCase {
 	e := examinedCase{paired: c, pairs: c.Complete(), gated: s.gatedIn(c), isScout: s.isScout(c.Case.Key), scouted: s.OnlyScouts(&c.Case)}
-	e.isLong = s.isLong(c.Case.Key)
+	e.isLong, e.withoutFiles = s.isLong(c.Case.Key), s.WithoutFiles
 	e.drops = CaseDrops{Case: c.Name, Pairs: len(e.pairs)}
 	var invalidInHead stat.Blocks
 	for _, p := range e.pairs {

@@ -78,7 +78,11 @@ func slowTrialsOf(c *pairing.PairedCase) pairing.SlowTrials {
 // below the point halfway between the good and the bad commit.
 func (r *Regression) sideOfMetric(c *pairing.PairedCase, level float64) (side Side, summary string) {
 	pairs := c.Complete()
-	values := pairing.Judged(pairing.Valid(pairs), r.Metric)
+	figure := r.Metric
+	if r.WithoutFiles {
+		figure = runrecord.PeakDataBytes
+	}
+	values := pairing.Judged(pairing.Valid(pairs), figure)
 	changes := values.Changes()
 	summary = fmt.Sprintf("%s %s, n=%d", r.Metric.Label(), values.Estimate().Words(), len(changes))
 	var slow pairing.SlowTrials
@@ -202,6 +206,8 @@ type Regression struct {
 
 	Anomaly   runrecord.AnomalyKind `json:"anomaly,omitempty"`
 	ShareFrom float64               `json:"share_from,omitempty"`
+
+	WithoutFiles bool `json:"without_files,omitempty"` // see MetricResult.WithoutFiles
 }
 
 // Check returns an error if a regression that was read from a file is none that RegressionOf returns.
@@ -248,7 +254,7 @@ func clearestFailedMetric(metrics []MetricResult) (r Regression, found bool) {
 		effectSize := m.Harm() / max(float64(m.SD), minSD)
 		if m.Outcome == Fail && effectSize > maxEffectSize {
 			maxEffectSize = effectSize
-			r = Regression{Case: m.Case, Metric: m.Metric, Worse: math.Expm1(m.Harm())}
+			r = Regression{Case: m.Case, Metric: m.Metric, Worse: math.Expm1(m.Harm()), WithoutFiles: m.WithoutFiles}
 			found = true
 		}
 	}

@@ -66,7 +66,7 @@ func leastScoutMargins(c *workload.Case, m runrecord.Metric) (fail, pass float64
 
 // scoutValues reads a metric from valid pairs. What it leaves out does not depend on which side is head.
 func scoutValues(pairs []*pairing.Pair, m runrecord.Metric) pairing.Values {
-	if pairing.SoakFloor(m) > 0 || m == runrecord.BurstTime || pairing.LeavesFilesOut(pairs, m) || pairing.ClientDelaysIn(pairs, m).Found() {
+	if pairing.SoakFloor(m) > 0 || m == runrecord.BurstTime || pairing.ClientDelaysIn(pairs, m).Found() {
 		return pairing.Judged(pairs, m)
 	}
 	values := pairing.Values{Inverted: m.HigherIsBetter()}

@@ -27,7 +27,11 @@ func valuesOf(e *examinedCase, m runrecord.Metric) pairedValues {
 	if e.isScout {
 		read = scoutValues
 	}
-	return pairedValues{read(e.validPairs, m), e.paired.Name, e.paired.Case.Key, m}
+	figure := m
+	if e.leavesFilesOut(m) {
+		figure = runrecord.PeakDataBytes
+	}
+	return pairedValues{read(e.validPairs, figure), e.paired.Name, e.paired.Case.Key, m}
 }
 
 // isJudgeable reports whether enough valid pairs of a case have the metric. If not, it adds a flaw to the case, or only a note if
@@ -107,7 +111,7 @@ func (s *Spec) mayBeMissing(caseName string, m runrecord.Metric) bool {
 func (s *Spec) testMetric(e *examinedCase, pv *pairedValues) MetricResult {
 	r := pv.untestedResult()
 	r.Reported = slices.ContainsFunc(e.validPairs, func(p *pairing.Pair) bool { return pv.metric.Reported(p.Base) && pv.metric.Reported(p.Head) })
-	r.WithoutFiles = pairing.LeavesFilesOut(e.validPairs, pv.metric)
+	r.WithoutFiles = e.leavesFilesOut(pv.metric)
 	changes, guard := pv.Changes(), !e.isScout && s.isGuard(pv.key, pv.metric.Plain())
 	r.Watched = !slices.Contains(e.gated, pv.metric)
 	r.Scouted = r.Watched || e.scouted || s.Scouting && (guard || pv.metric != pv.metric.Plain())

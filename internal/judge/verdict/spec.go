@@ -33,6 +33,8 @@ type Spec struct {
 
 	// Memory adds the memory of the server to the metrics, in the cases in which it is steady.
 	Memory bool `json:"memory,omitempty"`
+	// WithoutFiles leaves the pages of files out of the server's peak RSS. Sessions of older releases were judged with them.
+	WithoutFiles bool `json:"without_files,omitempty"`
 	// Acks adds the latency of acks, in the cases that have one. Sessions of older releases were judged without it.
 	Acks bool `json:"acks,omitempty"`
 	// ServerCPU adds the server's CPU time per message in the cases with a fixed rate, unless Metrics are given.

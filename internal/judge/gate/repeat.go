@@ -3,8 +3,10 @@ package gate
 import (
 	"slices"
 
+	"felix/internal/judge/bycase"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
 )
@@ -26,11 +28,11 @@ func (x *Experiment) repeatCommand(reasons []verdict.Reason, faults verdict.Faul
 	if len(cases) == 1 {
 		return phrase.Shell(command...)
 	}
-	for _, c := range cases {
-		asRecorded := &runrecord.Record{Case: runrecord.Case{Key: c.Key(), Case: c.Case}}
-		if pairing.CaseName(asRecorded, x.ArmFactors...) == reasons[first].Case {
-			return phrase.Shell(append(command, "--case", c.Name)...)
-		}
+	keys := phrase.Each(cases, func(c workload.PlannedCase) string {
+		return pairing.CaseName(&runrecord.Record{Case: runrecord.Case{Key: c.Key(), Case: c.Case}}, x.ArmFactors...)
+	})
+	if name := bycase.PlainNames(keys)[reasons[first].Case]; name != "" {
+		return phrase.Shell(append(command, "--case", name)...)
 	}
 	return ""
 }

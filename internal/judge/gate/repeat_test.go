@@ -20,9 +20,9 @@ func TestRepeatNamesWhatHasFailed(t *testing.T) {
 		losses int
 		want   string
 	}{
-		{"one fault beside a regression", 0.5, 1, "matrix ab -v --case slow"},
-		{"faults that blame head", 0.5, 8, "matrix ab -v --case faulty"},
-		{"one fault alone", 0, 1, "matrix ab -v --case faulty"},
+		{"one fault beside a regression", 0.5, 1, "matrix ab -v --case 'lone messages'"},
+		{"faults that blame head", 0.5, 8, "matrix ab -v --case 'batches of 4 KiB'"},
+		{"one fault alone", 0, 1, "matrix ab -v --case 'batches of 4 KiB'"},
 	} {
 		x := &gate.Experiment{Kind: gate.KindAB, Arms: []gate.Arm{{Name: pairing.Base, Grid: cases}, {Name: pairing.Head, Grid: cases}}, RepeatArgs: []string{"-v"}}
 		records := pairtest.Session(12, x.ArmNames(), pairtest.LatencyCase, pairtest.ThroughputCase)

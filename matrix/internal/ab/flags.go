@@ -67,7 +67,7 @@ func NewFlags(o *Options) *pflag.FlagSet {
 	f.StringVar(&o.HeadTarget, "head-target", "", "server of head: a target `FILE`, or a URL")
 	f.StringArrayVar(&o.arms, "arm", nil, "one of three or more variants to compare, as `NAME:KEY=VALUE`")
 	f.Var(&o.Within, "within", "go on until each case's change is known this closely, as 2%")
-	f.StringVar(&o.onlyCase, "case", "", "measure only the case that the plan lists under this `NAME`")
+	f.StringVar(&o.onlyCase, "case", "", "measure only the load with this `NAME`, such as '200 streams'")
 	o.addSharedFlags(f)
 	o.DefineCaseFlags(f)
 	return f

@@ -9,6 +9,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/judge/absolute"
+	"felix/internal/judge/bycase"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/grid"
@@ -257,8 +258,10 @@ func (p *planner) keepNamedCase() error {
 	if name == "" {
 		return nil
 	}
+	keys := p.Arms.ReportedNames()
+	plain := bycase.PlainNames(keys)
 	for i, c := range p.Arms[0].Grid.Cells {
-		if name == c.Name || name == p.Arms.CaseName(i) {
+		if slices.Contains([]string{plain[keys[i]], keys[i], c.Name, p.Arms.CaseName(i), strings.TrimPrefix(c.Name, "scout=")}, name) {
 			return p.Arms.ChangeCases(func(cases []workload.PlannedCase) []workload.PlannedCase { return cases[i : i+1] })
 		}
 	}

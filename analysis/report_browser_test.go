@@ -247,7 +247,7 @@ func checkLargePage(t *testing.T, b *browser) {
 	}
 }
 
-// The reasons why a case may not be quoted stood on one line, which pushed the bottlenecks out of the page.
+// The reasons why a case is uncertain stood on one line, which pushed the bottlenecks out of the page.
 func checkPageOfMatrix(t *testing.T, b *browser) {
 	path, _ := reportOn(t, matrixSession(t))
 	checkNothingIsTooWide(t, b, path)

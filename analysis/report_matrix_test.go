@@ -58,8 +58,8 @@ func TestHeadlineSaysThatARateIsASum(t *testing.T) {
 	}
 }
 
-func TestHeadlineNamesABetterCaseThatMayNotBeQuoted(t *testing.T) {
-	const note = `may not be quoted: other programs used the machine`
+func TestHeadlineNamesABetterCaseThatIsUncertain(t *testing.T) {
+	const note = `is uncertain: other programs used the machine`
 	for name, tt := range map[string]struct {
 		noisy    int
 		headline string

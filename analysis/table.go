@@ -21,7 +21,7 @@ func runTable(args []string, stdout io.Writer, say func(string, ...any)) error {
 	addSourceFlags(f, &src)
 	f.Var(format, "format", "format: text for a terminal, or Markdown")
 	const about = "analysis table [SESSION] prints the cases of a session: medians with intervals, the slowest trial,\n" +
-		"spread, slow modes, and whether a figure may be quoted."
+		"the spread, and whether the trials agree."
 	if done, err := parseSourceFlags(f, args, about, stdout); done || err != nil {
 		return err
 	}

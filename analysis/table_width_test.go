@@ -22,7 +22,7 @@ func TestTablesOfRealSessionsFitATerminal(t *testing.T) {
 			t.Fatalf("%s: exit code %d: %s", file, code, &stderr)
 		}
 		lines := strings.Split(strings.TrimSpace(stdout.String()), "\n")
-		if !strings.Contains(lines[0], "be quoted") {
+		if !strings.HasPrefix(lines[0], "The trials agree") && !strings.Contains(lines[0], " uncertain: ") {
 			t.Errorf("%s: the conclusion is not first: %s", file, lines[0])
 		}
 		for _, line := range lines {

@@ -89,7 +89,7 @@ func runScripts(t *testing.T, dir string) {
 			e.Setenv("NOBODY", b.nobody)
 			e.Setenv("PIN", b.pin)
 			// On a busy machine, the bench's own delays may begin the text of the first line, and a phase may say that it overruns.
-			e.Setenv("OWN_DELAY", `([\d.]+ (us|ms) of (ack )?p50 may be the bench's;\s+|may be the bench's own delay;\s+)?`)
+			e.Setenv("OWN_DELAY", `([\d.]+ (us|ms) of (ack )?p50 may be from our clients;\s+|may be the bench's own delay;\s+)?`)
 			e.Setenv("ONLY_OVERRUNS", `\A(latencydemo: [a-z-]+: (\d+ % done, about|waiting up to) .*\n)*\z`)
 			if racetest.Enabled { // the first line must then say so: before its text, alone in brackets, or after other provisos
 				e.Setenv("PERTURBED", `perturbed;\s+`)

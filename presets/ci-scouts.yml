@@ -1,6 +1,6 @@
 why: >-
   The extreme loads that a gate scouts, most in one short pair. A regression is large in the load that suits it, and then shows
-  in the server's CPU time or its rate. The trials are too short for their figures to be quoted.
+  in the server's CPU time or its rate. The trials are too short for exact figures.
 trials: 5
 sizes: {allow_undersized: true}
 levels:

@@ -1,6 +1,6 @@
 why: >-
   The case of latencydemo without flags: the latency of single acknowledged messages. matrix run --set varies it.
-  Five trials, so that a case may be quoted.
+  Five trials, which is enough to see whether they agree.
 trials: 5
 blocks:
   - why: One message at a time, to one subscriber.

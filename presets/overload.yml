@@ -1,7 +1,7 @@
 why: >-
   What happens when more is offered than can be carried: where a message waits, where it is dropped, what the others
   notice. Capacity is held down by slow and stalled subscribers, so that the same scenarios mean the same on every
-  machine. Marked overload: to be pushed back is what is to be seen, and no fault. Nothing here is a rate to be quoted.
+  machine. Marked overload: to be pushed back is what is to be seen, and no fault. Nothing here shows how fast the broker is.
 trials: 5
 blocks:
   - why: >-

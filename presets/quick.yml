@@ -1,6 +1,6 @@
 why: >-
   Is this build in order, and about how fast is it here: latency and throughput with one publisher, in a few minutes.
-  Five trials, so that a case may be quoted and a slow mode shows. How publishers share the work is not in it.
+  Five trials, so that a slow mode shows. How publishers share the work is not in it.
 trials: 5
 blocks:
   - why: Latency of single acknowledged messages, alone and to ten subscribers.

@@ -40,7 +40,9 @@ func TestHelpFitsAScreen(t *testing.T) {
 			}
 		}
 	}
-	for command, flags := range map[string]string{"latencydemo": "--partitions --reply --backlog --fault --limit", "matrix ab": "--gate"} {
+	for command, flags := range map[string]string{
+		"latencydemo": "--partitions --reply --backlog --fault --limit --pprof --conn-stats --load", "matrix ab": "--gate --case --explain",
+	} {
 		help, _, _ := runProgram(t, bin, "", append(strings.Fields(command), "-h")...)
 		for flag := range strings.FieldsSeq(flags) {
 			if !strings.Contains(help, "\n  "+flag+" ") {

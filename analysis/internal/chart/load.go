@@ -62,7 +62,7 @@ func loadFootnotes(values []Value) []string {
 			"Latencies cover only delivered messages.",
 	}
 	if slices.ContainsFunc(values, func(v Value) bool { return v.Doubtful }) {
-		notes = append(notes, "Hollow: not quotable (too few trials, noise or spread).")
+		notes = append(notes, "Hollow: uncertain (too few trials, noise or spread).")
 	}
 	return notes
 }

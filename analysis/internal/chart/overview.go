@@ -61,9 +61,9 @@ func (s *cellSet) overview(g *gallery) {
 	g.add("overview", f)
 }
 
-// overviewCaption says how many cells are reliable enough to quote, and which factors all cells share.
+// overviewCaption says whether the trials agree, and which factors all cells share.
 func (s *cellSet) overviewCaption() string {
-	caption := quotableText(s.cells)
+	caption := agreementText(s.cells)
 	sharedFactors := s.cells[0].text(s.varies...)
 	if sharedFactors != "" {
 		caption += " All cases: " + sharedFactors + "."
@@ -153,13 +153,13 @@ func preferBrokers(list []cell) []cell {
 	return list
 }
 
-// quotableText returns a sentence that says how many cells are reliable enough to quote, and why the others are not.
-func quotableText(list []cell) string {
+// agreementText returns a sentence that says whether the trials agree, and else why not.
+func agreementText(list []cell) string {
 	var all []bycase.MeasuredCase
 	for _, c := range list {
 		all = append(all, *c.MeasuredCase)
 	}
-	return bycase.QuotabilitySummary(all) + "."
+	return bycase.Agreement(all) + "."
 }
 
 // outcomes adds the stacked bar chart that splits the messages sent to an overloaded broker into those that

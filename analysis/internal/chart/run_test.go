@@ -120,8 +120,8 @@ func TestCells(t *testing.T) {
 	}
 	for name, want := range map[string][]string{
 		"overview.svg": {
-			">2.56 MB/s  n=5<", ">slow 1/5 [", "invalid", "flood", "session the-session · commit 0941600abc (DIRTY) · host host-a",
-			">230.0 µs  n=6<", ">p99 425.0 µs<", "latency of single messages", "cases may not be quoted: ",
+			">2.56 MB/s  n=5<", ">1 of 5 slow<", "invalid", "flood", "session the-session · commit 0941600abc (DIRTY) · host host-a",
+			">230.0 µs  n=6<", ">p99 425.0 µs<", "latency of single messages", " uncertain: ",
 		},
 		// Each valid trial counts, with 4,000 deliveries.
 		"distribution.svg": {">payload=256 (n=24 k)<", ">All trials pooled: 99 of 100 messages arrive within 426.0 µs<"},

@@ -374,7 +374,7 @@ func (r TrialRow) p99Label(u Unit) string {
 // slowLabel says how many trials were much slower than the others, with the interval of their share.
 func (r TrialRow) slowLabel() string {
 	if slow := r.Cell.SlowModes; slow.K > 0 {
-		return fmt.Sprintf("slow %d/%d [%.0f %%, %.0f %%]", slow.K, slow.N, 100*slow.Low, 100*slow.High)
+		return fmt.Sprintf("%d of %d slow", slow.K, slow.N)
 	}
 	return ""
 }

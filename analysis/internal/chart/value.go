@@ -114,7 +114,7 @@ func plottedMarksNote(values []Value) string {
 		sentences = append(sentences, "One trial has no interval.")
 	}
 	if slices.ContainsFunc(values, func(v Value) bool { return v.plottable() && v.Doubtful }) {
-		sentences = append(sentences, "Hollow: not quotable (too few trials, noise or spread).")
+		sentences = append(sentences, "Hollow: uncertain (too few trials, noise or spread).")
 	}
 	return strings.Join(sentences, " ")
 }

@@ -25,9 +25,9 @@ func mainFigures(s *view.Session) []Figure {
 		return overloadFigures(all)
 	}
 	latencyCells, rateCells, highlighted := splitByMainMetric(all)
-	fastest, _ := extremes(preferQuotable(latencyCells))
+	fastest, _ := extremes(preferAgreeing(latencyCells))
 	fastestOfAll, slowest := extremes(latencyCells)
-	_, highestRate := extremes(preferQuotable(rateCells))
+	_, highestRate := extremes(preferAgreeing(rateCells))
 	lowestRate, highestOfAll := extremes(rateCells)
 
 	var figures []Figure
@@ -126,8 +126,8 @@ func preferPayloads(list []namedCell) []namedCell {
 	return list
 }
 
-// latencyAndRate returns the headline of a session that has measured both: the best of each that may be quoted, or else the best.
-// It also names a better figure that may not be quoted, because the charts show it. It returns "" for any other session.
+// latencyAndRate returns the headline of a session that has measured both: the best of each whose trials agree, or else the best.
+// It also names a better figure that is uncertain, because the charts show it. It returns "" for any other session.
 func latencyAndRate(s *view.Session) string {
 	latencies, rates, _ := splitByMainMetric(withShortNames(s))
 	latencies = slices.DeleteFunc(latencies, func(c namedCell) bool {
@@ -140,8 +140,8 @@ func latencyAndRate(s *view.Session) string {
 	if latencies, rates = slices.DeleteFunc(latencies, obscured), slices.DeleteFunc(rates, obscured); len(latencies) == 0 || len(rates) == 0 {
 		return ""
 	}
-	fastest, _ := extremes(preferQuotable(latencies))
-	_, highest := extremes(preferQuotable(rates))
+	fastest, _ := extremes(preferAgreeing(latencies))
+	_, highest := extremes(preferAgreeing(rates))
 	quote := func(c, best namedCell) string {
 		text := fmt.Sprintf("%s is %s with %s", c.Main.Metric.Info().PlainName, mainValue(c), chart.PayloadText(c.Case.Payload))
 		text = c.Provisos.After(text + summedOver(c))
@@ -160,7 +160,7 @@ func passedOver(shown, best namedCell) string {
 	if shown.Main.N == 0 || best.Main.Median == shown.Main.Median {
 		return ""
 	}
-	return fmt.Sprintf("%s may not be quoted: %s", mainValue(best), strings.Join(phrase.Each(best.Marks, bycase.Mark.Words), ", "))
+	return fmt.Sprintf("%s is uncertain: %s", mainValue(best), strings.Join(phrase.Each(best.Marks, bycase.Mark.Words), ", "))
 }
 
 // summedOver returns a clause for a rate that counts each message once for each of several subscribers, and otherwise "".
@@ -172,10 +172,10 @@ func summedOver(c namedCell) string {
 	return fmt.Sprintf(", summed over %d subscribers", c.Case.Fanout)
 }
 
-// preferQuotable leaves out the cells that may not be quoted, unless there are no others.
-func preferQuotable(list []namedCell) []namedCell {
-	if quotable := slices.DeleteFunc(slices.Clone(list), func(c namedCell) bool { return !c.Publishable }); len(quotable) > 0 {
-		return quotable
+// preferAgreeing leaves out the uncertain cells, unless there are no others.
+func preferAgreeing(list []namedCell) []namedCell {
+	if agreeing := slices.DeleteFunc(slices.Clone(list), func(c namedCell) bool { return !c.Publishable }); len(agreeing) > 0 {
+		return agreeing
 	}
 	return list
 }
@@ -201,7 +201,7 @@ func figureOf(label, caseName string, f bycase.Figure) Figure {
 		interval = fmt.Sprintf("%s; %s %s to %s", interval, kind, unit.Number(f.Low), unit.Number(f.High))
 	}
 	if f.Obscured {
-		interval += "; do not quote it: " + bycase.MarkObscured.Words()
+		interval += "; " + bycase.MarkObscured.Words()
 	}
 	return Figure{What: label, Case: caseName, Value: f.Marked(withUnit(f.Metric, f.Median)), Interval: interval}
 }

@@ -172,7 +172,7 @@ var standardColumns = []tableColumn{
 	{heading: "p99", value: unlessThroughput(p99Value), hideOnPhones: true},
 	{heading: "delivered", value: deliveredValue},
 	{heading: "trials", value: trialCountValue, hideOnPhones: true},
-	{heading: "may be quoted", value: quotableValue, hideOnPhones: true, prose: true},
+	{heading: "doubts", value: doubtsValue, hideOnPhones: true, prose: true},
 }
 
 // multiSystemColumns also compare messaging systems by cost, losses and delivery guarantees.
@@ -187,7 +187,7 @@ var multiSystemColumns = []tableColumn{
 	{heading: "members, of even share", value: memberShareValue, hideOnPhones: true},
 	{heading: "trials", value: trialCountValue, hideOnPhones: true},
 	{heading: "guarantee", value: promiseValue, hideOnPhones: true, prose: true},
-	{heading: "may be quoted", value: quotableValue, hideOnPhones: true, prose: true},
+	{heading: "doubts", value: doubtsValue, hideOnPhones: true, prose: true},
 }
 
 // mainColumns leave room for lossColumns.
@@ -202,7 +202,7 @@ var lossColumns = []tableColumn{
 	{heading: "in doubt", value: inDoubtValue, hideOnPhones: true},
 	{heading: "trials", value: trialCountValue, hideOnPhones: true},
 	{heading: "guarantee", value: promiseValue, hideOnPhones: true, prose: true},
-	{heading: "may be quoted", value: quotableValue, hideOnPhones: true, prose: true},
+	{heading: "doubts", value: doubtsValue, hideOnPhones: true, prose: true},
 }
 
 // kindsOf returns the kind of run of each cell, in the order of their sections.
@@ -330,13 +330,13 @@ func trialCountValue(c *bycase.MeasuredCase) Value {
 	return Value{Text: count, Sort: count}
 }
 
-// quotableValue says whether the cell's results are fit to publish and, if not, why.
-func quotableValue(c *bycase.MeasuredCase) Value {
-	text := "yes"
+// doubtsValue says what makes the cell's results uncertain.
+func doubtsValue(c *bycase.MeasuredCase) Value {
+	text := "none"
 	if !c.Publishable {
-		text = "no: " + bycase.WordsOf(c.Marks)
+		text = bycase.WordsOf(c.Marks)
 	} else if slices.Contains(c.Caveats, bycase.MarkObscured) {
-		text = "yes, but no figure marked " + bycase.ObscuredText + ": " + bycase.MarkObscured.Words()
+		text = "in a figure marked " + bycase.ObscuredText + ": " + bycase.MarkObscured.Words()
 	}
 	return Value{Text: c.UnmarkedProvisos().After(text)}
 }

@@ -68,7 +68,7 @@ func (sr *Report) addVerdict(p *Page, pictures []chart.Picture, say load.Say) er
 		if len(pictures) > 0 {
 			p.Verdict = pictures[0].Title // the first picture sums up the session
 		}
-		p.Trust = bycase.QuotabilitySummary(first.Cells) + "."
+		p.Trust = bycase.Agreement(first.Cells) + "."
 		if machine := bycase.MachineSummary(first.Cells); machine != "" {
 			p.Notes = append(slices.Clip(p.Notes), asSentence(machine))
 		}

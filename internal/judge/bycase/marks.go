@@ -127,13 +127,12 @@ func wasUndersized(t *Trial) bool {
 func hasUnknownNoise(t *Trial) bool { return t.Noise == "" }
 func wasUncalibrated(t *Trial) bool { return t.Uncalibrated }
 
-// QuotabilitySummary returns a sentence that says how many cases may be quoted in a publication, and why the
-// others may not. For example:
+// Agreement returns a sentence that says that the trials agree, or else which cases are uncertain and why. For example:
 //
-//	4 of 7 cases may not be quoted: too few trials, failed trials (2)
+//	4 of 7 cases are uncertain: too few trials, failed trials (2)
 //
 // Cases that deliberately overload the system are ignored. The list must not be empty.
-func QuotabilitySummary(list []MeasuredCase) string {
+func Agreement(list []MeasuredCase) string {
 	judged := slices.DeleteFunc(slices.Clone(list), func(c MeasuredCase) bool { return c.Case.Overload })
 	if len(judged) == 0 {
 		return "Overload on purpose: this shows what happens beyond the limit, not how fast the broker is"
@@ -155,18 +154,18 @@ func QuotabilitySummary(list []MeasuredCase) string {
 	}
 	switch {
 	case len(judged) == 1 && rejected == 0 && qualified > 0:
-		return "The figure may be quoted only with its caveats: " + judged[0].Provisos.Brief()
+		return "The trials agree, but the figure has caveats: " + judged[0].Provisos.Brief()
 	case len(judged) == 1 && rejected == 0:
-		return "The figure may be quoted"
+		return "The trials agree"
 	case len(judged) == 1:
-		return "The figure may not be quoted: " + WordsOf(phrase.MostFrequentFirst(casesWith))
+		return "The figure is uncertain: " + WordsOf(phrase.MostFrequentFirst(casesWith))
 	case rejected == 0 && qualified > 0:
-		return fmt.Sprintf("All %d cases may be quoted, but %d only with caveats", len(judged), qualified)
+		return fmt.Sprintf("The trials agree in all %d cases, with caveats in %d", len(judged), qualified)
 	case rejected == 0:
-		return fmt.Sprintf("All %d cases may be quoted", len(judged))
+		return fmt.Sprintf("The trials agree in all %d cases", len(judged))
 	}
 	reasons := rejectionReasons(casesWith, rejected)
-	return fmt.Sprintf("%d of %d cases may not be quoted: %s", rejected, len(judged), reasons)
+	return fmt.Sprintf("%d of %d cases %s uncertain: %s", rejected, len(judged), phrase.Either(rejected == 1, "is", "are"), reasons)
 }
 
 // rejectionReasons spells out the marks, most frequent first. A mark is followed by its count unless

@@ -2,6 +2,7 @@ package bycase
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,6 +49,25 @@ func PlainNames(keys []string) map[string]string {
 		}
 	}
 	return names
+}
+
+// Describe says in plain words all that sets a resolved case apart from the defaults, as "batches of 64 x 4 KiB, 10 subscribers".
+func Describe(c workload.Case) string {
+	size := plainSize(strconv.Itoa(c.Payload))
+	shape := phrase.Either(c.Lone, "lone messages of ", "messages of ") + size
+	if c.Batch > 1 {
+		shape = fmt.Sprintf("batches of %d x %s", c.Batch, size)
+	}
+	rest := WithoutDerived(c, casekey.ParseKey(c.Key())).Without("payload", "batch")
+	return joinParts(append([]string{shape}, plainTerms(rest)...))
+}
+
+// WithoutDerived drops those terms of a resolved case that need no flag, because they follow from its other levels.
+func WithoutDerived(c workload.Case, k casekey.Key) casekey.Key {
+	given := c.Args()
+	return k.Without(workload.LoneFactor).Except(func(t casekey.Term) bool {
+		return slices.Contains([]string{"load", "acks", "awake"}, t.Factor) && !slices.Contains(given, "--"+t.Factor)
+	})
 }
 
 func joinParts(parts []string) string { return cmp.Or(strings.Join(parts, ", "), AllDefaults) }
@@ -106,7 +126,7 @@ func plainTerms(k casekey.Key) (words []string) {
 		switch {
 		case t.Factor == "payload":
 			words = append(words, plainSize(t.Level))
-		case len(withoutDefaults(casekey.Key{t})) == 0:
+		case len(withoutDefaults(casekey.Key{t})) == 0, t.Level == "" && !t.Bare:
 		case t.Factor == "batch":
 			words = append(words, t.Level+" per batch")
 		case t.Factor == "fanout":

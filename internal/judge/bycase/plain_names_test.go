@@ -8,7 +8,23 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/plan/workload"
 )
+
+func TestDescribe(t *testing.T) {
+	for want, c := range map[string]workload.Case{
+		"lone messages of 256 B":                       {Payload: 256},
+		"messages of 256 B, load=closed":               {Payload: 256, Load: workload.LoadClosed},
+		"messages of 1 KiB, 3 subscribers, 2000 msg/s": {Payload: 1024, Fanout: 3, Rate: 2000},
+		"batches of 64 x 4 KiB":                        {Payload: 4096, Batch: 64},
+		"batches of 8 x 100 B, load=saturate":          {Payload: 100, Batch: 8, Load: workload.LoadSaturate},
+	} {
+		c, err := c.Resolve()
+		if diff := cmp.Diff(want, bycase.Describe(c)); diff != "" || err != nil {
+			t.Errorf("%v (-want +got):\n%s", err, diff)
+		}
+	}
+}
 
 func TestPlainNames(t *testing.T) {
 	const lone = " load=closed acks=per_message awake=on waits=delivery"

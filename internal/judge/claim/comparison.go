@@ -157,7 +157,7 @@ func (c *comparison) emptyClaim(metric runrecord.Metric, first pairing.Pair) (*C
 	}
 
 	if !first.MeasuredAlike(metric) {
-		return nil, fmt.Errorf("%s may not be quoted: %s", metric.Label(), runrecord.MeasuringChanged)
+		return nil, fmt.Errorf("%s makes no claim: %s", metric.Label(), runrecord.MeasuringChanged)
 	}
 	probe := first.Base.Case.Probe
 	if probe.Hops() == 1 {

@@ -19,7 +19,7 @@ func withoutObscured(pairs []*pairing.Pair, m runrecord.Metric) (rest []*pairing
 		}
 	}
 	if n := len(pairs) - len(rest); bycase.TooManyObscured(n, len(pairs)) {
-		return nil, fmt.Errorf("%s may not be quoted: it may come from the bench in %d of %d trials; in the first, %s", m.Label(), n, len(pairs), first)
+		return nil, fmt.Errorf("%s makes no claim: it may come from the bench in %d of %d trials; in the first, %s", m.Label(), n, len(pairs), first)
 	}
 	return rest, nil
 }

@@ -23,7 +23,7 @@ var Factors = []Factor{
 	},
 	{
 		Name:   "system",
-		Help:   "the messaging system that is measured",
+		Help:   "what is measured",
 		Group:  GroupShape,
 		Column: Column{Doc: "the messaging system that was measured"},
 		Value:  func(c *Case) Value { return &c.System },
@@ -142,7 +142,7 @@ var Factors = []Factor{
 	// When publishers send.
 	{
 		Name:   "load",
-		Help:   "auto: open with --rate, lone messages with acks, else flood or saturate",
+		Help:   "when to send; auto: by --rate and --acks",
 		Main:   true,
 		Group:  GroupCommon,
 		Column: Column{Doc: "closed, open, flood, burst or saturate"},

@@ -8,7 +8,8 @@ type Weight int
 const (
 	Detail    Weight = iota - 1 // goes first
 	Ordinary                    // the default
-	Essential                   // is never cut
+	Essential                   // decides the result
+	Vital                       // the result itself, and what speaks against it
 )
 
 // entrySpan locates the lines into which one entry was wrapped.
@@ -27,7 +28,7 @@ func (p *Page) Weigh(w Weight, adders ...func()) {
 	p.weight = outer
 }
 
-// Limit cuts whole entries until the page has n lines, the lightest and then the latest first. The last line gives the number of
+// Limit cuts whole entries until the page has n lines, the lightest and then the latest first, but never the first. The last line gives the number of
 // missing lines, followed by hint, which should tell the user how to see them. A narrow terminal gets more lines, so that it
 // shows no less.
 func (p *Page) Limit(n int, hint string) {
@@ -36,9 +37,9 @@ func (p *Page) Limit(n int, hint string) {
 		return
 	}
 	cut := map[int]bool{}
-	for _, weight := range []Weight{Detail, Ordinary} {
+	for _, weight := range []Weight{Detail, Ordinary, Essential, Vital} {
 		for _, e := range slices.Backward(p.entries) {
-			if e.weight == weight && len(cut) <= excess { // the note takes a line too
+			if e.weight == weight && e.first > 0 && len(cut) <= excess { // the note takes a line too
 				for i := range e.lines {
 					cut[e.first+i] = true
 				}

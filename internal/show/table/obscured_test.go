@@ -15,7 +15,7 @@ func TestObscuredPercentileIsLeftOutOrMarked(t *testing.T) {
 		if err := (table.Table{Cases: bycase.Group(casetest.WithObscuredP99(obscured, 5))}).Write(&b); err != nil {
 			t.Fatal(err)
 		}
-		if got := b.String(); !strings.Contains(got, want) || strings.Contains(got, "do not quote it") != (obscured > 1) {
+		if got := b.String(); !strings.Contains(got, want) || strings.Contains(got, "a percentile with this mark") != (obscured > 1) {
 			t.Errorf("%d of 5 trials are obscured: want %q in\n%s", obscured, want, got)
 		}
 	}

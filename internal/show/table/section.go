@@ -69,7 +69,7 @@ func (s *section) write(p *display.Document, factors []factor) {
 
 // title returns the section's title, followed by the shared factors that have an unusual level.
 func (s *section) title(shared []factor) string {
-	if unusual := unusualLevels(&s.cases[0], shared); len(unusual) > 0 {
+	if unusual := bycase.WithoutDerived(s.cases[0].Case.Case, unusualLevels(&s.cases[0], shared)); len(unusual) > 0 {
 		return s.Title + " (" + unusual.String() + ")"
 	}
 	return s.Title
@@ -132,7 +132,15 @@ const lastColumnWidth = 22 // the last column may wrap beyond this width
 func (s *section) fit(format display.Format, factors []factor) (t display.TextTable, notes []string) {
 	figures := s.figureColumns()
 	t = s.factorTable(factors, figures)
-	if format == display.Markdown || t.Fits(lastColumnWidth) {
+	if format == display.Markdown {
+		return t, nil
+	}
+	for fewer := figures; len(fewer) > 0 && t.Fits(lastColumnWidth); fewer = withoutLastDroppable(fewer) {
+		if unwrapped := s.factorTable(factors, fewer); unwrapped.Fits(display.Width()) {
+			return unwrapped, nil
+		}
+	}
+	if t.Fits(lastColumnWidth) {
 		return t, nil
 	}
 

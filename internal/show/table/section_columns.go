@@ -64,7 +64,7 @@ func (s *section) figureColumns() []column {
 		columns = append(columns, column{head: "of even share", text: (*bycase.MeasuredCase).MemberShareText})
 	}
 	columns = append(columns, s.bottleneckColumns()...)
-	return append(columns, column{head: "quotable", left: true, text: s.verdictText})
+	return append(columns, column{head: "doubts", left: true, text: s.doubtsText})
 }
 
 const threadsHead = "threads"
@@ -202,32 +202,24 @@ func trialsText(f bycase.Figure, validTrials int) string {
 	return fmt.Sprintf("%d of %d", f.N, validTrials)
 }
 
-// verdictText says whether the case may be quoted, as "yes" or "no: n<5, 2 noisy". What must be quoted with it follows:
-// the share of slow trials with its interval, if there are any, and the caveats that not all cases have.
-func (s *section) verdictText(c *bycase.MeasuredCase) string {
+// doubtsText says what makes the figure uncertain, as "n<5, 2 noisy", followed by the caveats that not all cases have.
+func (s *section) doubtsText(c *bycase.MeasuredCase) string {
 	counts := map[bycase.Mark]int{bycase.MarkInvalid: c.Invalid, bycase.MarkFailed: c.Failed, bycase.MarkNoisy: c.Noisy}
-	var marks, remarks []string
+	var doubts []string
 	for _, m := range c.Marks {
 		switch {
 		case counts[m] > 0:
-			marks = append(marks, fmt.Sprintf("%d %s", counts[m], m))
+			doubts = append(doubts, fmt.Sprintf("%d %s", counts[m], m))
 		case m == bycase.MarkSpread:
-			marks = append(marks, fmt.Sprintf("%s %s", m, spreadText(c.Machine.Spread)))
+			doubts = append(doubts, fmt.Sprintf("%s %s", m, spreadText(c.Machine.Spread)))
 		default:
-			marks = append(marks, string(m))
+			doubts = append(doubts, string(m))
 		}
 	}
-	if slow := c.SlowModes; slow.K > 0 {
-		remarks = append(remarks, fmt.Sprintf("slow %d/%d [%.0f-%.0f %%]", slow.K, slow.N, 100*slow.Low, 100*slow.High))
+	if slow := c.SlowModes.K; slow > 0 && !slices.Contains(c.Marks, bycase.MarkSpread) {
+		doubts = append(doubts, fmt.Sprintf("%d slow", slow))
 	}
-	text := "yes"
-	if !c.Publishable {
-		text = "no: " + strings.Join(marks, ", ")
-	}
-	if remarks = append(remarks, s.ownCaveats(c)...); len(remarks) > 0 {
-		text += " (" + strings.Join(remarks, ", ") + ")"
-	}
-	return text
+	return cmp.Or(strings.Join(append(doubts, s.ownCaveats(c)...), ", "), "none")
 }
 
 // ownCaveats returns the provisos of the case, and those of its other caveats that not all cases have.
@@ -238,7 +230,7 @@ func (s *section) ownCaveats(c *bycase.MeasuredCase) (own []string) {
 	}
 	for _, m := range c.Caveats {
 		isProviso := slices.ContainsFunc(provisos.Kinds(), func(k proviso.Kind) bool { return k.Mark() == string(m) })
-		if !isProviso && !slices.Contains(s.commonCaveats, m) {
+		if !isProviso && !slices.Contains(s.commonCaveats, m) && !slices.Contains(saidElsewhere, m) {
 			own = append(own, string(m))
 		}
 	}

@@ -12,12 +12,13 @@ import (
 	"felix/internal/judge/proviso"
 	"felix/internal/judge/stat"
 	"felix/internal/judge/unvaried"
+	"felix/internal/plan/casekey"
 	"felix/internal/show/display"
 	"felix/internal/small/phrase"
 )
 
 // Table prints benchmark results. Each row shows one Case: the median with its confidence interval,
-// the slowest trial, the spread, the number of trials, and what speaks against quoting it.
+// the slowest trial, the spread, the number of trials, and what makes it uncertain.
 //
 // The conclusion and the effects of a grid's factors come first. Throughput, latency and queueing delay get separate
 // sections. Properties that all cases share and a legend are printed below them.
@@ -73,9 +74,9 @@ func (t Table) writeCases(p *display.Document) {
 // bullet begins a line of the conclusion.
 const bullet = "  - "
 
-// writeConclusion says what may be quoted, how many trials count, and what stands out.
+// writeConclusion says whether the trials agree, how many trials count, and what stands out.
 func (t Table) writeConclusion(p *display.Document, common []bycase.Mark, differing bycase.Unvaried) {
-	p.Paragraph("", bycase.QuotabilitySummary(t.Cases))
+	p.Paragraph("", bycase.Agreement(t.Cases))
 	for _, line := range differing.Sentences() {
 		p.Paragraph(bullet, line)
 	}
@@ -133,19 +134,20 @@ func (t Table) writeConclusion(p *display.Document, common []bycase.Mark, differ
 
 // writeShared writes what all cases share: their workload, and how they were measured.
 func (t Table) writeShared(p *display.Document, shared []factor) {
-	var caseItems, otherItems []string
+	var ofCase casekey.Key
+	var otherItems []string
 	for _, f := range shared {
 		level := f.levelOf(&t.Cases[0])
 		switch {
 		case level == f.usual: // not worth mentioning
 		case f.describesCase:
-			caseItems = append(caseItems, f.name+"="+level)
+			ofCase = ofCase.With(f.name, level)
 		default:
 			otherItems = append(otherItems, f.name+" "+level)
 		}
 	}
-	if len(caseItems) > 0 {
-		p.List("all cases: ", caseItems, " ")
+	if ofCase = bycase.WithoutDerived(t.Cases[0].Case.Case, ofCase); len(ofCase) > 0 {
+		p.List("all cases: ", phrase.Each(ofCase, casekey.Term.String), " ")
 	}
 	if len(otherItems) > 0 {
 		p.List("measured:  ", otherItems, "   ")
@@ -196,17 +198,17 @@ func (t Table) writeLegend(p *display.Document, hasCeilings bool) {
 	}
 }
 
+// saidElsewhere are the caveats that the line "measured", a column or a count already tells of.
+var saidElsewhere = []bycase.Mark{bycase.CaveatDirty, bycase.CaveatNoBuild, bycase.CaveatInterrupted}
+
 var caveatTexts = []struct {
 	caveat bycase.Mark
 	text   string
 }{
-	{bycase.CaveatDirty, "the source had uncommitted changes"},
-	{bycase.CaveatNoBuild, "it is unknown which source was measured"},
 	{bycase.CaveatNoise, "it is unknown how much other programs used the machine"},
-	{bycase.CaveatInterrupted, "the user stopped some trials"},
 	{bycase.CaveatSizes, "the trials differ in --total, --duration or another size"},
 	{bycase.CaveatRange, "latency too low or rate too high for the bench, according to its calibration"},
 	{bycase.CaveatBlocks, "trials that shared a server process count as one, in medians and intervals"},
-	{bycase.MarkObscured, "the bench's own delays could explain a percentile with this mark: do not quote it"},
+	{bycase.MarkObscured, "the bench's own delays could explain a percentile with this mark"},
 	{bycase.CaveatMachine, "the trials differ much, but the speed of the machine explains it"},
 }

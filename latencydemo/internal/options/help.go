@@ -38,8 +38,8 @@ exit codes: 0 valid; 1 invalid, failed or interrupted; 2 wrong flags, no broker;
 `
 
 // commonFlags are those that most people need.
-var commonFlags = strings.Fields(`system broker target token tls-ca  payload batch rate fanout publishers streams partitions reply backlog fault
-	workload  duration total trials limit  report session json verbose dry-run`)
+var commonFlags = strings.Fields(`system broker target token tls-ca  payload batch rate load fanout publishers streams partitions reply backlog
+	fault workload  duration total trials limit  pprof conn-stats report session json verbose dry-run`)
 
 // HelpPage returns the text of --help, or of --help-all if all is set.
 func HelpPage(all bool) string {

@@ -110,7 +110,7 @@ func (p pairedPage) addFootnotes(c workload.Case) {
 		p.Line("", "*: too few pairs for a 95 %% interval: [ ] is the range of all ratios")
 	}
 	if slices.ContainsFunc(p.result.Metrics, func(m runrecord.PairedMetric) bool { return m.Obscured }) {
-		p.Line("", "%s: do not quote it: %s", bycase.ObscuredText, bycase.MarkObscured.Words())
+		p.Line("", "%s: %s", bycase.ObscuredText, bycase.MarkObscured.Words())
 	}
 	switch {
 	case p.probe.Hops() == 1:

@@ -78,24 +78,32 @@ func runOnce(stop cli.Stops, o *options.Options, plan *runplan.Plan, stdout, std
 	}
 	record := outcome.Record
 	writeErr := o.Write(outcome, stdout)
+	v := absolute.Run{Trials: []*runrecord.Record{record}, Limits: o.Limits}.Judge()
+	limits := runkind.VerdictOf(v).AddLimits // the summary has the rest
 	if !o.JSONToStdout() {
-		summary.Print(stdout, record, o.Verbose)
-	} else if !o.HasParent() {
-		summary.PrintProblems(stderr, record)
+		summary.PrintWith(stdout, record, o.Verbose, summary.Extras{Limits: limits, ConnSamples: connSamples(o, outcome)})
+	} else {
+		if !o.HasParent() {
+			summary.PrintProblems(stderr, record)
+		}
+		printLines(o.TextOutput(stdout, stderr), connSamples(o, outcome), limits)
 	}
-	printConnSamples(o.TextOutput(stdout, stderr), o, outcome)
 	if writeErr != nil {
 		return exit.FailWith(stderr, exit.Invalid, writeErr)
 	}
-	v := absolute.Run{Trials: []*runrecord.Record{record}, Limits: o.Limits}.Judge()
-	printLines(o.TextOutput(stdout, stderr), runkind.VerdictOf(v).AddLimits) // the summary has the rest
 	return v.ExitCode()
 }
 
 // printConnSamples shows the statistics of a trial's connections, if the user has asked for them.
 func printConnSamples(w io.Writer, o *options.Options, out *recorder.Outcome) {
-	if o.ShowsConnStats() {
-		printLines(w, func(p *display.Page) { summary.PrintConnSamples(p, out.Record, out.Extras[store.ConnsFile]) })
+	printLines(w, connSamples(o, out))
+}
+
+func connSamples(o *options.Options, out *recorder.Outcome) func(*display.Page) {
+	return func(p *display.Page) {
+		if o.ShowsConnStats() {
+			summary.PrintConnSamples(p, out.Record, out.Extras[store.ConnsFile], o.Verbose)
+		}
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
+	"felix/internal/show/doc"
 	"felix/internal/show/runkind"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
@@ -21,40 +22,39 @@ import (
 //
 //	valid       178.0 MB/s   43.5k msg/s delivered to 1 subscriber
 //	queueing    p50 56.4 ms  p90 80.7 ms  p99 87.4 ms   time in full queues, NOT per-message latency
-//	case        payload=4096 batch=64 fanout=1 load=flood acks=none
+//	case        batches of 64 x 4 KiB
 //	cost        5.1 CPU s per GB delivered in the server, 5.5 s in our clients
 
-// briefLines is the number of lines to which the short summary is cut, without those of the bottleneck, episodes, drift and a profile.
-const briefLines = 18
+// MaxLines is the height of the short summary. It leaves two lines of a screen for the session.
+const MaxLines = doc.MaxLines - 2
 
 // verboseHint is shown wherever the short summary omits something.
 const verboseHint = "-v shows everything"
 
-// brief adds the lines below the verdict. What decides the result is essential, and stays even beyond briefLines.
+// brief adds the lines below the verdict. Losses and warnings stand right below the figures, and are the last to be cut.
 func (s *summary) brief() {
 	const maxMissingRanges = 2
 	measured := s.run.Counts.Published > 0 || s.run.Counts.Delivered > 0
-	extraLines := 0
 	if measured {
 		s.rateOverTime()
 		s.Weigh(display.Essential, s.kindDetails, s.briefLatency)
 		s.Weigh(display.Detail, s.closedLoopRate)
-		s.Weigh(display.Essential, s.deliveredRate, func() {
-			extraLines = s.briefEpisodes()
-			extraLines += s.topFunctions() + len(s.run.Bottleneck.Lines())
-			PrintSize(s.Page, s.run)
-		}, s.deliveredAndDropped, s.work, s.members, s.anomalies)
+		s.Weigh(display.Vital, s.deliveredRate, s.deliveredAndDropped, s.anomalies)
 		s.missingRanges(maxMissingRanges)
+	}
+	s.briefWarnings()
+	if measured {
+		s.Weigh(display.Essential, s.briefEpisodes, s.topFunctions, func() { PrintSize(s.Page, s.run) }, s.work, s.members)
 		s.briefTenants()
 		s.Weigh(display.Detail, s.briefStages)
 		s.Weigh(display.Essential, func() { PrintNetwork(s.Page, s.run) }, s.heldBack, s.writeTrace,
 			func() { PrintFileWrites(s.Page, s.run) })
 	}
-	s.briefWarnings()
-	s.Weigh(display.Essential, s.briefCase, s.sharedFrames, func() { PrintSettings(s.Page, &s.run.Case.Case, s.run.Config) },
-		func() { PrintThreads(s.Page, s.run) })
-	s.Weigh(display.Detail, s.briefClients, s.nodes, s.machines, s.briefCost)
-	s.Limit(briefLines+extraLines, verboseHint)
+	s.Weigh(display.Essential, func() { s.add(s.extras.ConnSamples) })
+	s.Weigh(display.Vital, s.briefCase, func() { PrintSettings(s.Page, &s.run.Case.Case, s.run.Config) })
+	s.sharedFrames()
+	s.Weigh(display.Detail, func() { PrintThreads(s.Page, s.run) }, s.briefClients, s.nodes, s.machines, s.briefCost)
+	s.Limit(MaxLines, verboseHint)
 }
 
 // rateOverTime adds a sparkline of the delivery rate, if the main result of the run is a rate, or an event interrupts it.
@@ -219,12 +219,10 @@ func (s *summary) briefStages() {
 	share := func(ns int64) string { return fmt.Sprintf("%.0f %%", 100*float64(ns)/float64(totalNs)) }
 
 	var parts []string
-	restNs := totalNs
 	for _, stage := range slowestStages(s.run.Stages, maxStages) {
 		ns := optional.OrZero(stage.MeanNs)
 		if 100*ns >= minPercent*totalNs {
 			parts = append(parts, stage.Name+" "+share(ns))
-			restNs -= ns
 		}
 	}
 	_, name := runkind.MainLatency(s.run)
@@ -232,8 +230,7 @@ func (s *summary) briefStages() {
 	if s.run.Traces.HeldBack > 0 {
 		name += " of the other subscribers"
 	}
-	s.Line("stages", "%s  the rest %s   of the mean %s, %s%s",
-		strings.Join(parts, "  "), share(restNs), name, mean, doubtSuffix(s.run.Traces))
+	s.Line("stages", "%s   of the mean %s, %s%s", strings.Join(parts, "  "), name, mean, doubtSuffix(s.run.Traces))
 }
 
 // slowestStages returns up to n stages with the highest mean times, the slowest first.
@@ -244,21 +241,29 @@ func slowestStages(stages []runrecord.Stage, n int) []runrecord.Stage {
 	return sorted[:min(n, len(sorted))]
 }
 
-// briefWarnings adds the warnings, and the background load of the machine unless it was quiet or heads the summary.
+// briefWarnings adds the warnings that no other line has given, and light noise unless another line tells of a disturbance.
 func (s *summary) briefWarnings() {
+	disturbed := s.headTellsOfDelays() || slices.ContainsFunc(s.shownEpisodes(), isOfOurSide)
+	warnings := slices.DeleteFunc(NotableWarnings(s.run), func(f finding.Finding) bool {
+		switch f.Code {
+		case finding.CodeWindowLimited, finding.CodeLeadBound:
+			return s.run.Bottleneck != nil
+		case finding.CodeOwnDelays, finding.CodeSharedDelays:
+			return !s.run.Case.RunKind().OfCrowd // the first lines say so if it matters
+		}
+		return f.Code == finding.CodePauses && disturbed
+	})
 	var machineNotes []string
-	if noise := s.run.Host.Noise; IsNoisy(noise) && !isHeavy(noise) {
-		machineNotes = append(machineNotes, NoiseText(noise))
+	if noise := s.run.Host.Noise; IsNoisy(noise) && noise.Grade != "" && !disturbed {
+		t := theftOf(noise, "")
+		machineNotes = append(machineNotes, fmt.Sprintf("noisy: %s used %.0f %% of the CPU time", t.by, 100*t.share))
 	}
 	const verbose = false
-	saidAbove := func(f finding.Finding) bool {
-		return s.run.Bottleneck != nil && (f.Code == finding.CodeWindowLimited || f.Code == finding.CodeLeadBound)
-	}
-	PrintWarnings(s.Page, slices.DeleteFunc(NotableWarnings(s.run), saidAbove), machineNotes, verbose)
+	PrintWarnings(s.Page, warnings, machineNotes, verbose)
 }
 
 // briefCase identifies the workload.
 func (s *summary) briefCase() {
 	label := phrase.Either(s.run.Case.Probe != workload.ProbeNone, "probe", "case")
-	s.Line(label, "%s", caseAsItWas(s.run))
+	s.Line(label, "%s", CaseAsItWas(s.run.Case.Case, s.run))
 }

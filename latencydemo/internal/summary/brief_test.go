@@ -3,15 +3,20 @@ package summary
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 	"unicode/utf8"
+
+	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/show/display"
 	"felix/internal/testkit/casetest"
 )
 
@@ -37,8 +42,8 @@ func readRecords(t *testing.T, file string) []*runrecord.Record {
 	return all
 }
 
-// The first line has the verdict and the figure that the case is about. However much went wrong, the summary has at most 18
-// lines of 100 characters.
+// The first line has the verdict and the figure that the case is about. However much went wrong, the summary fits a screen
+// of 100 columns.
 func TestBriefSummary(t *testing.T) {
 	latency, flood := 0, 1
 	for _, tt := range []struct {
@@ -55,7 +60,7 @@ func TestBriefSummary(t *testing.T) {
 		},
 		{
 			"own delays", latency, casetest.ObscureP99,
-			"valid       212 us   median latency of 10000 messages; 50.0 ms of p99 may be the bench's", nil, nil,
+			"valid       212 us   median latency of 10000 messages; 50.0 ms of p99 may be from our clients", nil, nil,
 		},
 		{
 			"throughput", flood, func(*runrecord.Record) {}, "valid       178.0 MB/s   43.5k msg/s delivered to 1 subscriber",
@@ -173,8 +178,8 @@ func TestBriefSummary(t *testing.T) {
 					t.Errorf("a line of %d characters: %s", n, line)
 				}
 			}
-			if len(lines) > briefLines {
-				t.Errorf("%d lines, want at most %d", len(lines), briefLines)
+			if len(lines) > MaxLines {
+				t.Errorf("%d lines, want at most %d", len(lines), MaxLines)
 			}
 			if t.Failed() {
 				t.Log("\n" + text)
@@ -192,6 +197,65 @@ func TestMissedRateIsNotSetByTheLoad(t *testing.T) {
 		r.Warn(code.Warning("found"))
 		if got := rateCaveat(r); strings.Contains(got, "set by the load") != want {
 			t.Errorf("%v: %q", code, got)
+		}
+	}
+}
+
+// Whatever its kind, a run with everything to say fits a screen, and keeps its verdict, its limit and its warning.
+func TestEveryKindFitsAScreen(t *testing.T) {
+	for _, c := range []workload.Case{
+		{}, {Batch: 64}, {Rate: 100, Ramp: workload.Ramp(time.Second)}, {Reply: true}, {IdleConns: 10}, {Churn: 10}, {Burst: 100},
+	} {
+		r := referenceRecords(t)[0]
+		c.Payload = 256
+		r.Case.Case, _ = c.Resolve()
+		r.Tenants, r.Drift = make([]runrecord.Tenant, 30), make([]runrecord.Drift, 30)
+		r.Episodes, r.EpisodeTotals = make([]runrecord.Episode, 9), &runrecord.EpisodeTotals{Count: 9}
+		r.Warn(finding.CodeNagle.Warning("the one warning"))
+		var b strings.Builder
+		PrintWith(&b, r, false, Extras{Limits: func(p *display.Page) { p.Line("LIMIT", "broken") }})
+		labels := regexp.MustCompile(`(?m)^(valid|LIMIT|warning|case) `).FindAllString(b.String(), -1)
+		if diff := cmp.Diff([]string{"valid ", "LIMIT ", "warning ", "case "}, labels); diff != "" || strings.Count(b.String(), "\n") > MaxLines {
+			t.Errorf("%s (-want +got):\n%s\n%s", r.Case.Case.Key(), diff, &b)
+		}
+	}
+}
+
+// One noisy moment filled the first line, a warning, the episodes and the line about the machine.
+func TestADisturbanceIsToldOnce(t *testing.T) {
+	light := func(r *runrecord.Record) { r.Host.Noise = noiseOf("noisy", 0.09, 0) }
+	heavy := func(r *runrecord.Record) { r.Host.Noise = noiseOf("contaminated", 0.4, 0) }
+	late := func(r *runrecord.Record) {
+		casetest.ObscureP99(r)
+		r.Warn(finding.CodeOwnDelays.Warning("own delays: the bench was late"))
+	}
+	onlyAcks := func(r *runrecord.Record) { r.OwnDelays = &runrecord.OwnDelays{AckRTT: r.OwnDelays.EndToEnd} }
+	pause := func(r *runrecord.Record) { r.Warn(finding.CodePauses.Warning("2 pauses")) }
+	episode := func(cause runrecord.EpisodeCause) func(*runrecord.Record) {
+		return func(r *runrecord.Record) {
+			r.Episodes = append(r.Episodes, runrecord.Episode{Cause: cause})
+			r.EpisodeTotals = &runrecord.EpisodeTotals{Count: len(r.Episodes)}
+		}
+	}
+	machine, server := episode(runrecord.EpisodeMachine), episode(runrecord.EpisodeServerStopped)
+	for _, tt := range []struct {
+		edits []func(*runrecord.Record)
+		want  []string
+	}{
+		{[]func(*runrecord.Record){light}, []string{"noisy: other programs used 9 %"}},
+		{[]func(*runrecord.Record){late, onlyAcks}, nil},
+		{[]func(*runrecord.Record){light, pause, machine}, []string{"slow period"}},
+		{[]func(*runrecord.Record){light, pause, machine, late}, []string{"from our clients"}},
+		{[]func(*runrecord.Record){heavy, pause, machine, late}, []string{"NOISY"}},
+		{[]func(*runrecord.Record){heavy, machine, server}, []string{"NOISY", "slow period", "server stopped"}},
+	} {
+		r := referenceRecords(t)[0]
+		for _, edit := range tt.edits {
+			edit(r)
+		}
+		told := regexp.MustCompile(`NOISY|noisy: .* %|from our clients|own delays|pauses|slow period|server stopped`)
+		if diff := cmp.Diff(tt.want, told.FindAllString(printed(r, false), -1)); diff != "" {
+			t.Errorf("(-want +got):\n%s\n%s", diff, printed(r, false))
 		}
 	}
 }

@@ -4,15 +4,21 @@ import (
 	"maps"
 	"slices"
 
+	"felix/internal/judge/bycase"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 )
 
-// CaseAsItWas returns the key of c, corrected where one of its trials has not got what it asked for. The stored key stays as it is,
-// since it pairs a trial with others.
+// CaseAsItWas describes c in plain words, as its trials have run it.
 func CaseAsItWas(c workload.Case, trials ...*runrecord.Record) string {
+	return bycase.Describe(corrected(c, trials...))
+}
+
+// corrected changes c where one of its trials has not got what it asked for. The stored key stays as it is, since it pairs a trial
+// with others.
+func corrected(c workload.Case, trials ...*runrecord.Record) workload.Case {
 	const tlsSetting = "tls"
 	for _, r := range trials {
 		if leftUnbound(r) {
@@ -26,12 +32,12 @@ func CaseAsItWas(c workload.Case, trials ...*runrecord.Record) string {
 			c.SystemSet[tlsSetting] = "on"
 		}
 	}
-	return c.Key()
+	return c
 }
 
-// caseAsItWas is CaseAsItWas for a single run.
+// caseAsItWas returns the whole key of a run, corrected.
 func caseAsItWas(r *runrecord.Record) string {
-	if key := CaseAsItWas(r.Case.Case, r); key != r.Case.Case.Key() {
+	if key := corrected(r.Case.Case, r).Key(); key != r.Case.Case.Key() {
 		return key
 	}
 	return r.Case.Key

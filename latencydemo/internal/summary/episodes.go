@@ -2,6 +2,7 @@ package summary
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"felix/internal/judge/causes"
@@ -11,18 +12,30 @@ import (
 	"felix/internal/small/phrase"
 )
 
-// briefEpisodes adds the three worst episodes and the drift, and returns the number of lines.
-func (s *summary) briefEpisodes() (lines int) {
-	const shown = 3
-	before := strings.Count(s.String(), "\n")
-	s.episodesHeading()
-	worst := runrecord.WorstEpisodes(s.run.Episodes, shown)
-	for i, head := range episodeHeads(worst) {
-		s.episodeRow(head, episodetext.Explanation(&worst[i]))
+// briefEpisodes adds the worst episodes and the drift.
+func (s *summary) briefEpisodes() {
+	if worst := s.shownEpisodes(); len(worst) > 0 {
+		s.episodesHeading()
+		for i, head := range episodeHeads(worst) {
+			s.episodeRow(head, episodetext.Explanation(&worst[i]))
+		}
+		s.nextStepForEpisodes()
 	}
-	s.nextStepForEpisodes()
 	s.drift()
-	return strings.Count(s.String(), "\n") - before
+}
+
+// shownEpisodes returns the three worst episodes, without those that the first lines already tell of.
+func (s *summary) shownEpisodes() []runrecord.Episode {
+	const shown = 3
+	episodes := s.run.Episodes
+	if s.headTellsOfDelays() {
+		episodes = slices.DeleteFunc(slices.Clone(episodes), isOfOurSide)
+	}
+	return runrecord.WorstEpisodes(episodes, shown)
+}
+
+func isOfOurSide(e runrecord.Episode) bool {
+	return e.Cause == runrecord.EpisodeBench || e.Cause == runrecord.EpisodeMachine
 }
 
 // episodes adds every episode of the record with its messages, and the drift.
@@ -54,7 +67,7 @@ func (s *summary) nextStepForEpisodes() {
 
 func (s *summary) episodesHeading() {
 	if n := s.run.EpisodeCount(); n > 0 {
-		s.Line("episodes", "%d %s", n, episodetext.Effect(s.run))
+		s.Line("episodes", "%s %s", phrase.Count(n, "slow period"), episodetext.Effect(s.run))
 	}
 }
 

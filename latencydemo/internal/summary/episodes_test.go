@@ -42,7 +42,7 @@ func TestSummaryShowsTheWorstEpisodes(t *testing.T) {
 
 	brief := printed(r, false)
 	const want = `
-episodes    5 hold 99 % of the messages above p99
+episodes    5 slow periods hold 99 % of the messages above p99
             at 6.3 s (08:34:30.1)   405 ms  server stopped: asleep, while the bench ran on time
             at 11.0 s (08:34:34.8)   62 ms  server busy: 1.0 CPU, usually 0.1
             at 12.0 s (08:34:35.8)   90 ms  unknown: ruled out bench, machine, network; could not

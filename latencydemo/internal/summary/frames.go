@@ -5,7 +5,7 @@ package summary
 func (s *summary) sharedFrames() {
 	const leastShown = 1.05 // less would be printed as 1.0
 	if perFrame := s.run.Rates.MessagesPerFrame; s.run.Case.Batch == 1 && perFrame >= leastShown {
-		s.Line("frames", "%.1f messages shared a frame on average, because the client joins those that wait; n=%d",
+		s.Line("frames", "%.1f messages shared a frame on average: the client joins those that wait; n=%d",
 			perFrame, s.run.Counts.Published)
 	}
 }

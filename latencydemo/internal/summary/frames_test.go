@@ -19,7 +19,7 @@ func TestSharedFrames(t *testing.T) {
 	}{
 		{1, 0, ""},
 		{1, 1, ""},
-		{1, 48.26, "frames 48.3 messages shared a frame on average, because the client joins those that wait; n=900"},
+		{1, 48.26, "frames 48.3 messages shared a frame on average: the client joins those that wait; n=900"},
 		{64, 64, ""},
 	} {
 		s := summary{Page: display.NewPage(io.Discard), run: new(runrecord.Record)}

@@ -134,7 +134,11 @@ func receiverText(hops []hopInTrial) string {
 }
 
 // PrintConnSamples adds the samples of the worst connection of each hop of r. conns is the content of its store.ConnsFile.
-func PrintConnSamples(p *display.Page, r *runrecord.Record, conns []byte) {
+func PrintConnSamples(p *display.Page, r *runrecord.Record, conns []byte, verbose bool) {
+	mostLines, more := 4, "; -v shows more, and --session DIR keeps all"
+	if verbose {
+		mostLines, more = 30, "; --session DIR keeps those of all connections"
+	}
 	hops := r.Hops()
 	for i, h := range hops {
 		label, name := phrase.Either(i == 0, "conn stats", ""), senderName(&h, true)
@@ -147,15 +151,14 @@ func PrintConnSamples(p *display.Page, r *runrecord.Record, conns []byte) {
 			p.Line(label, "no samples of the %s's connection", h.SenderRole())
 			continue
 		}
-		p.Line(label, "of the %s, n=%d%s", name, len(samples)-1, phrase.Either(i == 0, "; --session DIR keeps those of all connections", ""))
-		printSamples(p, r, h.Sender, samples)
+		p.Line(label, "of the %s, n=%d%s", name, len(samples)-1, phrase.Either(i == 0, more, ""))
+		printSamples(p, r, h.Sender, samples, mostLines)
 	}
 }
 
 // printSamples adds a line for each sample after the first. A long run shows evenly spaced ones, each with the losses since the
 // line before.
-func printSamples(p *display.Page, r *runrecord.Record, c *runrecord.Conn, samples []store.ConnSample) {
-	const mostLines = 30
+func printSamples(p *display.Page, r *runrecord.Record, c *runrecord.Conn, samples []store.ConnSample, mostLines int) {
 	start, samples := samples[0], samples[1:]
 	if start.Opening && !r.TimeZero.IsZero() {
 		start.At = r.TimeZero

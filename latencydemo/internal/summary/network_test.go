@@ -79,7 +79,7 @@ func TestConnSamplesAreOfBothHops(t *testing.T) {
                1.00 s  mtu 1436  cwnd 5 kB  rtt 90 us  lost 100
 `
 	page := display.NewPage(io.Discard)
-	PrintConnSamples(page, twoHops(), []byte(conns))
+	PrintConnSamples(page, twoHops(), []byte(conns), true)
 	if diff := cmp.Diff(want, page.String()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}

@@ -52,20 +52,24 @@ type theft struct {
 func heavyThefts(r *runrecord.Record) []theft {
 	var thefts []theft
 	add := func(n *runrecord.Noise, where string) {
-		if !isHeavy(n) {
-			return
+		if isHeavy(n) {
+			thefts = append(thefts, theftOf(n, where))
 		}
-		t := theft{by: "other programs", share: optional.OrZero(n.OthersCPU), where: where}
-		if steal := optional.OrZero(n.Steal); steal > t.share {
-			t.by, t.share = "other virtual machines", steal
-		}
-		thefts = append(thefts, t)
 	}
 	add(r.Host.Noise, "")
 	for _, m := range r.Machines {
 		add(m.Noise, " of "+m.Name)
 	}
 	return thefts
+}
+
+// theftOf names whoever has taken more of a machine's CPU time.
+func theftOf(n *runrecord.Noise, where string) theft {
+	t := theft{by: "other programs", share: optional.OrZero(n.OthersCPU), where: where}
+	if steal := optional.OrZero(n.Steal); steal > t.share {
+		t.by, t.share = "other virtual machines", steal
+	}
+	return t
 }
 
 func isHeavy(n *runrecord.Noise) bool { return n != nil && n.Grade == string(noise.Contaminated) }

@@ -6,12 +6,12 @@ import (
 	"felix/internal/small/phrase"
 )
 
-// topFunctions adds the functions that take most of the server's CPU time, and returns the number of lines.
-func (s *summary) topFunctions() int {
+// topFunctions adds the functions that take most of the server's CPU time.
+func (s *summary) topFunctions() {
 	const nameWidth = 76
 	top := s.run.TopFunctions
 	if top == nil {
-		return 0
+		return
 	}
 	s.Line("profile", "top functions of the server, by CPU time; %s", cputime.Size(top.Samples))
 	for _, f := range top.Functions {
@@ -22,8 +22,5 @@ func (s *summary) topFunctions() int {
 		s.Line("", "%s; raise --duration or the load", cputime.Unranked)
 	case top.Samples < cputime.EnoughSamples:
 		s.Line("", "functions with fewer than %d samples get no rank; raise --duration or the load", cputime.RankedSamples)
-	default:
-		return 1 + len(top.Functions)
 	}
-	return 2 + len(top.Functions)
 }

@@ -20,17 +20,31 @@ import (
 //
 //	valid       178.0 MB/s   43.5k msg/s delivered to 1 subscriber
 //
-// Verbose output continues with every section. Otherwise only the notable details follow.
-func Print(w io.Writer, r *runrecord.Record, verbose bool) {
-	s := summary{Page: display.NewPage(w), run: r}
+// Verbose output continues with every section. Otherwise only the notable details follow, within MaxLines.
+func Print(w io.Writer, r *runrecord.Record, verbose bool) { PrintWith(w, r, verbose, Extras{}) }
+
+// Extras add the lines that the record alone does not give. Each may be nil.
+type Extras struct {
+	Limits, ConnSamples func(*display.Page)
+}
+
+// PrintWith is Print with further lines.
+func PrintWith(w io.Writer, r *runrecord.Record, verbose bool, extras Extras) {
+	s := summary{Page: display.NewPage(w), run: r, extras: extras}
 	s.Wide = verbose // do not wrap long lines
-	s.Weigh(display.Essential, func() { s.verdict(verbose) })
+	s.Weigh(display.Vital, func() { s.verdict(verbose) })
 	if verbose {
 		s.details()
 	} else {
 		s.brief()
 	}
 	fmt.Fprint(w, s.String())
+}
+
+func (s *summary) add(extra func(*display.Page)) {
+	if extra != nil {
+		extra(s.Page)
+	}
 }
 
 // summary builds the text for one run. Each method adds one section, made of lines with a label and
@@ -40,7 +54,8 @@ func Print(w io.Writer, r *runrecord.Record, verbose bool) {
 // The larger sections have files of their own, such as latency.go and cost.go.
 type summary struct {
 	*display.Page
-	run *runrecord.Record
+	run    *runrecord.Record
+	extras Extras
 }
 
 // details adds every section.
@@ -70,6 +85,7 @@ func (s *summary) details() {
 	s.nodes()
 	s.machines()
 	s.network()
+	s.add(s.extras.ConnSamples)
 	s.heldBack()
 	s.writeTrace()
 	s.link()

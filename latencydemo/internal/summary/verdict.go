@@ -2,6 +2,7 @@ package summary
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"felix/internal/judge/proviso"
@@ -29,6 +30,7 @@ func (s *summary) verdict(verbose bool) {
 		s.invalidReasons(verbose)
 		PrintHeavyNoise(s.Page, s.run)
 	}
+	s.add(s.extras.Limits)
 	if s.run.Outages != nil {
 		s.outages()
 	}
@@ -122,14 +124,29 @@ func (s *summary) provisos() proviso.Set {
 	return all
 }
 
+// headTellsOfDelays reports whether the first lines already say that the machine or the clients have distorted the figures.
+func (s *summary) headTellsOfDelays() bool { return s.showsObscured() || len(heavyThefts(s.run)) > 0 }
+
+// showsObscured reports whether the bench's own delays could explain a percentile of the short summary, which lacks most of the acks'.
+func (s *summary) showsObscured() bool {
+	r := s.run
+	if label, _ := r.OwnDelays.LowestObscured(); label == "" || r.Case.RunKind().OfCrowd {
+		return false
+	}
+	main, _ := runkind.MainLatency(r)
+	return main == r.Latency.AckRTT || slices.ContainsFunc(r.OwnDelays.EndToEnd, runrecord.OwnShare.Obscured) ||
+		slices.ContainsFunc(r.Case.ComparedMetrics(), func(m runrecord.Metric) bool { return m.Obscured(r) != nil })
+}
+
 // withOwnDelays adds to the text of the first line the percentile that the bench's own delays could explain, if there is one.
+// Heavy noise has its own line, which casts doubt on every figure.
 func (s *summary) withOwnDelays(text string) string {
 	kind := s.run.Case.RunKind()
 	label, share := s.run.OwnDelays.LowestObscured()
-	if label == "" || kind.OfCrowd {
+	if !s.showsObscured() || len(heavyThefts(s.run)) > 0 {
 		return text
 	}
-	own := fmt.Sprintf("%s of %s may be the bench's", phrase.Duration(share.OwnNs), label)
+	own := fmt.Sprintf("%s of %s may be from our clients", phrase.Duration(share.OwnNs), label)
 	if mayBeWrapped := !s.provisos().IsZero(); mayBeWrapped && kind.Metrics[0].Obscured(s.run) != nil {
 		return own + "; " + text
 	}

@@ -14,12 +14,12 @@ import (
 // Some warnings concern the benchmark machine rather than the system under test. Unless verbose is
 // set, these are abbreviated and share one last line, which begins with the caller's machineNotes:
 //
-//	machine     UDP buffers are smaller than asked; build unknown (-v shows everything)
+//	machine     UDP buffers are smaller than asked; other load unknown
 func PrintWarnings(p *display.Page, warnings finding.Findings, machineNotes []string, verbose bool) {
 	for i, warning := range warnings {
 		note, ofMachine := machineWarnings[warning.Code]
 		if verbose || !ofMachine {
-			weight := display.Essential
+			weight := display.Vital
 			if warnings[:i].Has(warning.Code) {
 				weight = display.Ordinary
 			}
@@ -31,7 +31,7 @@ func PrintWarnings(p *display.Page, warnings finding.Findings, machineNotes []st
 		}
 	}
 	if len(machineNotes) > 0 {
-		p.Toned(display.Doubtful, "machine", "%s (%s)", strings.Join(machineNotes, "; "), verboseHint)
+		p.Toned(display.Doubtful, "machine", "%s", strings.Join(machineNotes, "; "))
 	}
 }
 
@@ -50,6 +50,6 @@ var machineWarnings = map[finding.Code]string{
 	finding.CodeSocketSetting: "a socket setting has no effect",
 	finding.CodeMayHalt:       "CPUs may enter an idle state",
 	finding.CodeNoiseUnknown:  "other load unknown",
-	finding.CodeBuildUnknown:  "build unknown",
+	finding.CodeBuildUnknown:  "", // it changes no figure
 	finding.CodeNoise:         "", // the summary already shows the background load
 }

@@ -131,7 +131,7 @@ func (o *Options) SharedFlags() *pflag.FlagSet {
 
 // Help returns the help of matrix ab. It lists the rare flags only if all is set.
 func Help(all bool) string {
-	const common = "base head head-set head-target arm within canary " + commonFlags + " repo build"
+	const common = "base head head-set head-target arm within case explain " + commonFlags + " repo build"
 	return abHelpIntro + cmd.FlagHelp(NewFlags(&Options{}), all, common) + abHelpSettings + helpFooter(all)
 }
 
@@ -160,9 +160,8 @@ const abHelpIntro = `matrix ab measures two builds, servers or settings in pairs
 `
 
 const abHelpSettings = `
-A KEY is a flag that describes the case, such as payload, or broker.KEY, client.KEY, transport.KEY
-or env.NAME. Separate several settings by commas. With --arm, every two variants are compared, and
-the first one is the baseline.
+A KEY is a flag of the case, such as payload, or broker.KEY, client.KEY, transport.KEY or env.NAME.
+Commas separate settings. With --arm, every two variants are compared; the first is the baseline.
 `
 
 const abHelpMethod = `

@@ -42,6 +42,9 @@ func wantDropsInFirstLine(t *testing.T, r runrecord.Record) {
 	}
 	var text strings.Builder
 	summary.Print(&text, &r, false)
+	if n := strings.Count(text.String(), "\n"); n > summary.MaxLines {
+		t.Errorf("%d lines, want at most %d:\n%s", n, summary.MaxLines, &text)
+	}
 	first, _, _ := strings.Cut(text.String(), "\n")
 	share := fmt.Sprintf("%.1f %%", 100*float64(missing)/float64(of))
 	if t.Log(first); missing == 0 || !strings.HasPrefix(first, "valid") || !strings.Contains(first, share) {

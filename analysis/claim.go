@@ -105,8 +105,8 @@ func computeClaim(s *store.Session, records []*runrecord.Record, choice claim.Ch
 		return nil, &cli.UsageError{Err: err, Hint: "choose one figure with --only, --metric or --arms"}
 	}
 	if err == nil && experiment != nil {
-		if tested, ok := input.GateOf(s).Tested(c.Base.Name, c.Head.Name, c.Base.Case.Key(), c.Metric); ok {
-			c.UseTest(tested)
+		if tested := input.GateOf(s).Tested(c.Base.Name, c.Head.Name, c.Base.Case.Key(), c.Metric); tested != nil {
+			c.UseTest(*tested)
 		}
 	}
 	return c, err

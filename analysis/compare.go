@@ -127,16 +127,16 @@ func (o *compareOptions) compareSessions(names []string, say load.Say) (*compare
 		if holdSameTrials(base, head) {
 			return nil, cli.Usagef(input.CompareHint, "%s and %s are the same trials", base.Label, head.Label)
 		}
-		c, err := compare.Sessions(base, head)
+		c, err := input.Compare(o.resultsDir, base, head, say)
 		if err != nil {
 			return nil, err
 		}
-		input.AddLaterPairs(c, o.resultsDir, say)
 		if head.Edited != nil {
 			c.Newer = lookup.Finder{Root: o.resultsDir}.CompareCommand(base.Label, store.ShortID(head.Edited.SessionID))
 		}
 		report.Comparisons = append(report.Comparisons, c)
 	}
+	compare.SortWorstFirst(report.Comparisons)
 	return report, nil
 }
 

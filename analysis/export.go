@@ -98,17 +98,17 @@ func (paths *exportPaths) write(src input.Source, stdout io.Writer, say load.Say
 	return errors.Join(bench.keep(), hlog.keep())
 }
 
-// readSet reads the records and groups the trials into cells, one per benchmark case, build and
+// readSet reads the records and groups the trials into cells, one per benchmark case, label, build and
 // machine. Histograms take a lot of memory, so they are kept only if a requested format needs them.
 func (paths *exportPaths) readSet(src input.Source, say load.Say) (*export.Set, error) {
-	grouper := bycase.NewGrouper()
-	grouper.KeepHistograms = paths.hgrm != "" // .hgrm files need the merged histogram of each cell
-	set := &export.Set{Runs: map[string]export.Run{}}
+	set := &export.Set{Runs: map[string]export.Run{}, Labels: map[string]string{}}
+	var labels []string
+	ofLabel := map[string]*bycase.Grouper{}
 	sessions, err := src.Find(say)
 	if err != nil {
 		return nil, err
 	}
-	// The trials of a common base fall into one cell of grouper, so the pairs of each session need a grouper of their own.
+	// The trials of a common base fall into one cell, so the pairs of each session need a grouper of their own.
 	ofSession := map[*store.Session]*bycase.Grouper{}
 	for _, s := range sessions {
 		if input.BesideBase(s) != nil {
@@ -119,7 +119,12 @@ func (paths *exportPaths) readSet(src input.Source, say load.Say) (*export.Set, 
 		if own := ofSession[r.Session]; own != nil {
 			own.Add(r.Record)
 		}
-		grouper.Add(r.Record)
+		label := r.Session.Label
+		if set.Labels[r.Session.SessionID] = label; ofLabel[label] == nil {
+			labels, ofLabel[label] = append(labels, label), bycase.NewGrouper()
+			ofLabel[label].KeepHistograms = paths.hgrm != "" // .hgrm files need the merged histogram of each cell
+		}
+		ofLabel[label].Add(r.Record)
 		keepHistogram := paths.hlog != "" && r.Valid
 		set.Runs[r.RunID] = export.RunOf(r.Record, keepHistogram)
 		return nil
@@ -127,7 +132,9 @@ func (paths *exportPaths) readSet(src input.Source, say load.Say) (*export.Set, 
 	if err != nil {
 		return nil, err
 	}
-	set.Cells = compare.MergeCrashedTrials(grouper.Cases()) // merges crashed trials into the cell of their case
+	for _, label := range labels {
+		set.Cells = append(set.Cells, compare.MergeCrashedTrials(ofLabel[label].Cases())...)
+	}
 	input.SortCells(set.Cells, sessions)
 	input.SayTrialCounts(set.Cells, say)
 	set.Names = input.GridNames(sessions)

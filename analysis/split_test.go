@@ -172,7 +172,7 @@ func TestANameStandsForAllItsCases(t *testing.T) {
 		{"charts", splitInTwo, "charts after --run median", 0, `charts-joined-\w{8}/index.md`},
 		{"claim", splitInTwo, "claim after --only payload=256", 0, `"session": "[^"]*T000300Z`},
 		{"levels of different sessions make no pairs", splitInTwo, "compare after --by payload", 0, `levels ran in different sessions`},
-		{"export of all", splitInTwo, "export all --bench -", 0, `payload=256/server=a0941600f .*payload=256/server=b0941600f .*needs 6 valid trials`},
+		{"export of all", splitInTwo, "export all --bench -", 0, `payload=256/label=before .*payload=256/label=after .*needs 6 valid trials`},
 		{"table of all", splitInTwo, "table all", 0, `a0941600f .*b0941600f .*4 cases of 20 valid trials`},
 		{"jobs on unlike machines", func(j *jobs) {
 			for _, side := range []string{"before", "after"} {

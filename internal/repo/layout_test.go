@@ -209,7 +209,7 @@ var sourceRules = []struct {
 		why:      "cases are data and arithmetic",
 	},
 	{
-		packages: []string{"internal/judge/stat", "internal/judge/pairing", "internal/judge/absolute", "internal/judge/verdict"},
+		packages: []string{"internal/judge/stat", "internal/judge/compare", "internal/judge/pairing", "internal/judge/absolute", "internal/judge/verdict"},
 		imports:  []string{"net", "os", "os/exec", "log/slog"},
 		noGo:     true,
 		why:      "statistics are numbers in, numbers out",

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"felix/internal/judge/bycase"
-	"felix/internal/judge/estimate"
+	"felix/internal/judge/compare"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/small/phrase"
@@ -64,9 +64,11 @@ func findRoute(from, to *Beside, others func() []Beside) (r route, ok bool) {
 	return r, ok
 }
 
-// throughBase compares two sessions of matrix ab by their ratios to a common base. If no case has one it returns nil, and
-// the reasons.
-func throughBase(base, head Side) (c *Comparison, breaks []string) {
+// throughBase returns the cases of two sessions of matrix ab that have a common base, with their ratios to that. If there are none, it
+// notes why.
+func (c *Comparison) throughBase() (cases []source) {
+	base, head := c.Base, c.Head
+	var breaks []string
 	m := matcher{base: base, head: head}
 	var routes []route
 	for i := range base.Beside {
@@ -84,22 +86,21 @@ func throughBase(base, head Side) (c *Comparison, breaks []string) {
 		}
 	}
 	if len(routes) == 0 {
-		return nil, phrase.Distinct(breaks)
+		c.Differences = phrase.Distinct(breaks)
+		return nil
 	}
 	for _, to := range head.Beside {
 		if !slices.ContainsFunc(base.Beside, func(from Beside) bool { return from.ID == to.ID }) {
 			m.addMissing(to.Head.MeasuredCase, "not in "+base.Label)
 		}
 	}
-	c = &Comparison{Base: base, Head: head, Missing: m.missing, CommonBase: routes[0].from.Base.Server.String()}
+	c.Missing, c.CommonBase = m.missing, routes[0].from.Base.Server.String()
 	for i, r := range routes {
 		m.matched[i].anyHost = true
-		c.addRows(&m.matched[i], m.matched[i].compareAlong(r))
-		c.Differences = append(c.Differences, r.differences()...)
+		cases = append(cases, source{Matched: m.matched[i], rows: m.matched[i].compareAlong(r)})
+		c.Differences = phrase.Distinct(append(c.Differences, r.differences()...))
 	}
-	c.Differences = append(phrase.Distinct(c.Differences), differences(m.matched)...)
-	c.conclude(m.matched)
-	return c, nil
+	return cases
 }
 
 // differences returns sentences on what lies between the two heads, apart from their builds.
@@ -131,7 +132,7 @@ func (m *Matched) compareAlong(way route) []Row {
 	rows := m.withWatched(append(m.newRows(), m.countedRows()...), func(metric runrecord.Metric) float64 {
 		r := m.newRow(metric)
 		r.estimateAlong(way)
-		return r.Ratio
+		return r.sample.Ratio
 	})
 	for i := range rows {
 		r := &rows[i]
@@ -141,14 +142,14 @@ func (m *Matched) compareAlong(way route) []Row {
 		if slices.ContainsFunc(links, func(l Link) bool { return l.Base.Figure(r.Metric).Obscured || l.Head.Figure(r.Metric).Obscured }) {
 			why = cmp.Or(why, r.Label+": "+bycase.MarkObscured.Words())
 		}
-		r.setFinding(why)
+		r.withhold(why)
 	}
 	return rows
 }
 
-// estimateAlong sets the ratio of the two heads and its interval. The values of each side become its ratios to the first base.
+// estimateAlong sets the sample of the two heads. The values of each side become its ratios to the first base.
 func (r *Row) estimateAlong(way route) {
-	var links []estimate.Comparison
+	var links []compare.Sample
 	byMachine, hosts := map[string]float64{}, runrecord.HostSet{}
 	for _, l := range way.links() {
 		ratio := l.Ratio(r.Metric)
@@ -163,8 +164,8 @@ func (r *Row) estimateAlong(way route) {
 	for _, change := range byMachine {
 		up, down = up+max(change, 0), down+max(-change, 0)
 	}
-	allowance := estimate.Allowance{SessionSD: sessionSDOfRatio, AssumedSD: sessionSDOfRatio, Slack: (sizeByMachine - 1) * min(up, down)}
-	r.Comparison, r.ofRatios = estimate.Chain(links, allowance), true
+	allowance := compare.Allowance{SessionSD: sessionSDOfRatio, AssumedSD: sessionSDOfRatio, Slack: (sizeByMachine - 1) * min(up, down)}
+	r.sample, r.ofRatios = compare.Chain(links, allowance), true
 	r.Base.takeRatios(way.from, nil)
 	r.Head.takeRatios(way.to, way.joints)
 }

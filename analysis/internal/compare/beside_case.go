@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"felix/internal/judge/bycase"
-	"felix/internal/judge/estimate"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/unvaried"
@@ -72,18 +72,18 @@ func (c *Beside) Machine(hosts runrecord.HostSet) string {
 }
 
 // Ratio returns head/base in a metric.
-func (c *Beside) Ratio(m runrecord.Metric) estimate.Comparison {
+func (c *Beside) Ratio(m runrecord.Metric) compare.Sample {
 	var pairs pairing.Values
 	if c.Base.Obstacles(unvaried.OtherOrigin, c.Head.MeasuredCase, m) == 0 {
 		pairs = bycase.PairsOf(c.Base.MeasuredCase, c.Head.MeasuredCase, m)
 	}
-	return pairs.Estimate()
+	return pairs.Sample(compare.Pairs)
 }
 
 // Figure returns Ratio in place of a median. Its N counts pairs. With joints, it is the ratio to the base from which they lead to
 // that of c, and a joint that lacks the metric counts as no change.
 func (c *Beside) Figure(m runrecord.Metric, joints ...Link) bycase.Figure {
-	e := c.Ratio(m)
+	e := c.Ratio(m).Alone()
 	f := bycase.Figure{
 		Metric: m, N: e.Pairs, Median: e.Ratio, Low: e.Low, High: e.High, Coverage: e.Coverage, Worst: math.NaN(), Spread: math.NaN(),
 		Reported: e.Pairs > 0 && c.Head.Figure(m).Reported,

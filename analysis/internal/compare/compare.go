@@ -5,14 +5,14 @@ import (
 	"slices"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/estimate"
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/speed"
-	"felix/internal/judge/stat"
 	"felix/internal/judge/unvaried"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/session/lookup"
 )
 
 // Side is base or head. If levels of a factor are compared, both sides hold the same session.
@@ -23,6 +23,7 @@ type Side struct {
 	Names   bycase.Names
 	Edited  *store.Session // a newer one, with uncommitted changes of the commit that Label names; may be nil
 	Unread  []string       // the keys of the cases that Label names only in sessions which could not be joined with Session
+	Commit  lookup.Commit  // set if Label names a commit
 	Gate    *Gate          // set only to compare the arms of a session that has one
 
 	Beside []Beside        // of a session that has measured its head beside a base
@@ -44,7 +45,7 @@ type Comparison struct {
 	Pools   []Pool // the main metrics first
 	Missing []Missing
 	LeftOut []LeftOut // none of them is several times worse
-	Shared  string    // factors that all cells share, as "payload=4096 batch=64"; left out of Row.Cell
+	Shared  string    // factors that all cells share, as "payload=4096 batch=64"; left out of Row.Case
 
 	// Unvaried has the conditions that differ although the user has not varied them. They come before all else.
 	Unvaried unvaried.Differences
@@ -57,9 +58,10 @@ type Comparison struct {
 	// Newer is the command that compares Base with Head.Edited, or "".
 	Newer string
 
-	same        bool // see sameProgram
-	decided     bool // the intervals of the judged rows and the pools hold all at once
-	tested      bool // see takeTested
+	same        bool     // see sameProgram
+	decided     bool     // the intervals of the judged rows and the pools hold all at once
+	passedOver  []Row    // the main ones of the sources that were not the best
+	readInPairs []string // the keys of the cases that have pairs
 	places      []place
 	found       evidence.Found
 	causes      string // of the faults of head
@@ -90,28 +92,38 @@ func (c *Comparison) HasFinding() bool { return c.count(NotJudged)+c.count(NoRat
 // Paired reports whether trials were compared in pairs.
 func (c *Comparison) Paired() bool { return c.Factor != "" }
 
-// Sessions compares two sessions cell by cell, through their common base if they have one. It returns an error if
-// they have no cell in common.
-func Sessions(base, head Side) (*Comparison, error) {
-	base, head = base.OnlyHead(), head.OnlyHead()
-	c, breaks := throughBase(base, head)
-	if c != nil {
-		return c, nil
+// Sessions compares two sides case by case, each from its best source: the pairs of one of the sessions, or else their own trials,
+// through their common base if they have one. It returns an error if they have no case in common.
+func Sessions(base, head Side, pairs ...Paired) (*Comparison, error) {
+	c := &Comparison{Base: base.OnlyHead(), Head: head.OnlyHead()}
+	plain := c.throughBase()
+	if plain == nil {
+		plain = c.apart()
 	}
-	matched, missing := matchByCase(base, head)
+	matched := c.addBestSources(plain, pairs)
 	if len(matched) == 0 {
-		return nil, noCommonCase(base, head)
+		return nil, noCommonCase(c.Base, c.Head)
 	}
-	c = &Comparison{Base: base, Head: head, Missing: missing, Differences: append(breaks, differences(matched)...)}
-	c.same = sameProgram(base, head, matched)
-	effects := bycase.NewSpeedEffects(base.Cells, head.Cells)
-	for _, m := range matched {
-		c.addRows(&m, m.compareUnpaired(effects))
+	if c.countRows(func(r *Row) bool { return r.ofRatios }) == 0 {
+		c.CommonBase = ""
 	}
+	c.Differences = append(c.Differences, differences(matched)...)
 	c.noteNeighbour()
 	c.Differences = append(c.Differences, c.wakeupNote()...)
 	c.conclude(matched)
 	return c, c.findPlaces()
+}
+
+// apart returns the cases that both sides have, as trials that ran at different times.
+func (c *Comparison) apart() (cases []source) {
+	var matched []Matched
+	matched, c.Missing = matchByCase(c.Base, c.Head)
+	c.same = len(matched) > 0 && sameProgram(c.Base, c.Head, matched)
+	effects := bycase.NewSpeedEffects(c.Base.Cells, c.Head.Cells)
+	for _, m := range matched {
+		cases = append(cases, source{Matched: m, rows: m.compareUnpaired(effects)})
+	}
+	return cases
 }
 
 // conclude completes a comparison of two sessions that has its rows.
@@ -123,7 +135,7 @@ func (c *Comparison) conclude(matched []Matched) {
 	c.nameSystems(matched)
 	c.noteUnvaried(matched)
 	c.notePromises(matched)
-	c.decide(nil)
+	c.buildTable(nil)
 	c.sortRows()
 	c.shortenNames()
 	c.weigh()
@@ -145,18 +157,17 @@ func (m *Matched) compareUnpaired(effects *bycase.SpeedEffects) []Row {
 		r.estimateUnpaired(effect.Share(r.Faster))
 		r.equaliseSpeed(effect)
 		r.countSlow(judged)
-		r.setFinding(cmp.Or(whyNotJudged, m.whyConfounded(r)))
+		r.withhold(cmp.Or(whyNotJudged, m.whyConfounded(r)))
 	}
 	return rows
 }
 
-// estimateUnpaired sets the ratio, and an interval that allows for the machine.
+// estimateUnpaired sets a sample that allows for the machine.
 func (r *Row) estimateUnpaired(machine speed.Share) {
-	r.Comparison = estimate.OfSessions(r.Base.values, r.Head.values, r.leastSessionSD())
-	r.Allowance.Machine = machine
+	r.sample = compare.OfSessions(r.Base.values, r.Head.values, r.leastSessionSD())
+	r.sample.Allowance.Machine = machine
 	r.allowForWakeups()
 	r.allowForNeighbour()
-	r.Comparison = r.AtRisk(1 - stat.Confidence)
 }
 
 // notePromises sets Unequal from the first case in which the sides promise different delivery guarantees.
@@ -198,7 +209,7 @@ func commonName(c *bycase.MeasuredCase, base, head Side) string {
 func (c *Comparison) shortenNames() {
 	var names []string
 	for _, r := range c.Rows {
-		names = append(names, r.Cell)
+		names = append(names, r.Case)
 	}
 	for _, m := range c.Missing {
 		names = append(names, m.Cell)
@@ -207,10 +218,15 @@ func (c *Comparison) shortenNames() {
 	rowNames := short[:len(c.Rows)]
 	missingNames := short[len(c.Rows):]
 	for i := range c.Rows {
-		c.Rows[i].Cell = rowNames[i]
+		c.Rows[i].Case = rowNames[i]
 	}
 	for i := range c.Missing {
 		c.Missing[i].Cell = missingNames[i]
+	}
+	for i := range c.passedOver {
+		if k := slices.Index(names, c.passedOver[i].Case); k >= 0 {
+			c.passedOver[i].Case = short[k]
+		}
 	}
 	c.Shared = shared
 }

@@ -99,7 +99,7 @@ func TestFindings(t *testing.T) {
 	} {
 		r := first(t, side("base", tt.base), side("head", tt.head))
 		if r.Finding != tt.want || r.Why != tt.why {
-			t.Errorf("%s: %s (%q), want %s (%q); ratio %v %+v", tt.name, r.Finding, r.Why, tt.want, tt.why, r.Ratio, r.Bounds())
+			t.Errorf("%s: %s (%q), want %s (%q); ratio %v %+v", tt.name, r.Finding, r.Why, tt.want, tt.why, r.Ratio, r.Cell)
 		}
 		if r.Finding != compare.NoRatio && (r.Finding == compare.NotJudged || r.Finding == compare.Few) != math.IsNaN(r.P()) {
 			t.Errorf("%s: p = %v of a row that is %s", tt.name, r.P(), r.Finding)
@@ -114,7 +114,7 @@ func TestSwapped(t *testing.T) {
 	slices.Reverse(back)
 	again := first(t, side("base", floods(back)), side("head", floods(fast)))
 	if math.Abs(there.Ratio*again.Ratio-1) > 1e-12 || math.Abs(there.Low*again.High-1) > 1e-12 || math.Abs(there.High*again.Low-1) > 1e-12 {
-		t.Errorf("%v %+v and back %v %+v", there.Ratio, there.Bounds(), again.Ratio, again.Bounds())
+		t.Errorf("%v %+v and back %v %+v", there.Ratio, there.Cell, again.Ratio, again.Cell)
 	}
 	if there.Finding != contrast.Worse || again.Finding != contrast.Better || math.Abs(there.P()-again.P()) > 1e-12 {
 		t.Errorf("%s p=%v and back %s p=%v", there.Finding, there.P(), again.Finding, again.P())
@@ -149,7 +149,7 @@ func TestOrder(t *testing.T) {
 	var got []string
 	for _, r := range c.Rows {
 		if r.Main {
-			got = append(got, r.Cell+" "+string(r.Finding))
+			got = append(got, r.Case+" "+string(r.Finding))
 		}
 	}
 	want := "[payload=500 better payload=300 worse payload=200 worse payload=400 n too small payload=100 unclear]"

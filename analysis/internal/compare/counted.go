@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"felix/internal/judge/bycase"
-	"felix/internal/judge/estimate"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/stat"
 	"felix/internal/plan/levels"
 	"felix/internal/plan/workload"
@@ -87,7 +87,7 @@ func hasFreshServer(c *bycase.MeasuredCase) bool {
 // each delivery can double in a trial that gets half as far.
 func (m *Matched) equallyLong() bool {
 	lengths := slices.Concat(lengthsOf(m.Base), lengthsOf(m.Head))
-	return stat.Quantile(lengths, 100) <= (1+estimate.SessionSDOfCount)*stat.Quantile(lengths, 0)
+	return stat.Quantile(lengths, 100) <= (1+compare.SessionSDOfCount)*stat.Quantile(lengths, 0)
 }
 
 func lengthsOf(c *bycase.MeasuredCase) (lengths []float64) {
@@ -117,13 +117,13 @@ func (r *Row) leastSessionSD() float64 {
 	size := (r.Base.median + r.Head.median) / 2
 	switch {
 	case r.watched:
-		return estimate.SessionSDOfUnsteady
+		return compare.SessionSDOfUnsteady
 	case !r.Counted:
-		return estimate.SessionSDOfTime
+		return compare.SessionSDOfTime
 	case r.Metric == runrecord.PeakDataBytes:
 		return max(shareOfMemory, bytesOfData/size)
 	case r.Metric == runrecord.PeakRSSBytes:
 		return max(shareOfMemory, bytesOfRSS/size)
 	}
-	return estimate.SessionSDOfCount
+	return compare.SessionSDOfCount
 }

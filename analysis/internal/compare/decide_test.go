@@ -174,7 +174,7 @@ func TestManyCases(t *testing.T) {
 		}
 		for _, r := range c.Rows {
 			if change := r.Change(); change.Significant != change.ExcludesOne() {
-				t.Errorf("%s: %s beside %s", r.Cell, r.Finding, change.Interval())
+				t.Errorf("%s: %s beside %s", r.Case, r.Finding, change.Interval())
 			}
 		}
 	}

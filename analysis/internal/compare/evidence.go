@@ -5,14 +5,12 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/finding"
 	"felix/internal/small/phrase"
 )
-
-// sharesLevel is the significance level for shares. Three trials on each side can reach it.
-const sharesLevel = 0.02
 
 // weigh compares what the figures leave out: the faults of the sides, and the anomalies that their guarantee allows. The rows
 // must have their final names.
@@ -20,15 +18,15 @@ func (c *Comparison) weigh() {
 	c.found = evidence.Found{Level: verdict.DefaultAlpha, Cautious: true}
 	var cases []evidence.Case
 	var all evidence.Case
-	for i := range c.Rows {
-		if r := &c.Rows[i]; r.Main {
-			sides := evidence.Case{Name: r.Cell, Base: r.Base.Evidence(), Head: r.Head.Evidence()}
+	for _, r := range slices.Concat(c.Rows, c.passedOver) { // a fault counts wherever it has happened
+		if r.Main {
+			sides := evidence.Case{Name: r.Case, Base: r.Base.Evidence(), Head: r.Head.Evidence()}
 			cases = append(cases, sides)
 			all.Base, all.Head = append(all.Base, sides.Base...), append(all.Head, sides.Head...)
 			c.found.Add(sides)
 		}
 	}
-	c.found.Shares = evidence.CompareShares(cases, sharesLevel)
+	c.found.Shares = evidence.CompareShares(cases, compare.RiskOfShares)
 	c.causes, c.newWarnings = all.Head.Causes(), all.NewWarnings()
 }
 
@@ -71,7 +69,7 @@ func (c *Comparison) Evidence() (sentences []string) {
 	for i := range c.found.Shares {
 		s := &c.found.Shares[i]
 		text := s.Text(head, base)
-		if hasOthers := slices.ContainsFunc(c.Rows, func(r Row) bool { return r.Cell != s.Case }); hasOthers {
+		if hasOthers := slices.ContainsFunc(c.Rows, func(r Row) bool { return r.Case != s.Case }); hasOthers {
 			text = s.Case + ": " + text
 		}
 		sentences = append(sentences, text)

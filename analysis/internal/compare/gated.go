@@ -5,9 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/pairing"
-	"felix/internal/judge/stat"
+	"felix/internal/judge/rank"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/casekey"
 	"felix/internal/record/runrecord"
@@ -18,71 +19,107 @@ func (c *Comparison) Arms() (base, head string) {
 	return strings.TrimPrefix(c.Base.Label, ArmFactor+"="), strings.TrimPrefix(c.Head.Label, ArmFactor+"=")
 }
 
-// Gate is the gate or the ranking of a session with arms, with its result.
+// Gate is the gate, the sweep or the ranking of a session with arms, with its result.
 type Gate struct {
 	Experiment *gate.Experiment
 	Result     gate.Result
 }
 
-// gateTests holds what a gate has found between two arms.
+// Tested returns the cell that the session's own table has for two arms, in a metric of the case with the key, or nil. g may be nil.
+func (g *Gate) Tested(base, head, key string, metric runrecord.Metric) *compare.Cell {
+	return g.between(base, head).cell(key, metric)
+}
+
+// gateTests holds what a session has found between two arms. The zero value has nothing.
 type gateTests struct {
 	figures    []verdict.MetricResult
 	modes      []verdict.SlowModeResult
 	armFactors []string
 	reversed   bool // the gate's base is the head of the comparison
+
+	ranked map[runrecord.Metric]*compare.Cell // of a ranking, which has one case
 }
 
-// between returns nil if the gate, which may be nil too, has judged no metric of these arms.
-func (g *Gate) between(base, head string) *gateTests {
+func (g *Gate) between(base, head string) gateTests {
 	if g == nil {
-		return nil
+		return gateTests{}
 	}
-	var v verdict.Verdict
+	if r, isRanking := g.Result.(*rank.Ranking); isRanking {
+		return gateTests{ranked: map[runrecord.Metric]*compare.Cell{r.Metric: r.Between(base, head)}}
+	}
+	tests := g.from(base, head)
+	if len(tests.figures) == 0 {
+		tests = g.from(head, base)
+		tests.reversed = true
+	}
+	return tests
+}
+
+// from is between for arms in the order of the gate.
+func (g *Gate) from(base, head string) gateTests {
+	tests := gateTests{armFactors: g.Experiment.ArmFactors}
+	take := func(v *verdict.Verdict) {
+		if outcome, _ := g.Result.Why(); len(v.Metrics) > 0 && outcome != verdict.CannotJudge {
+			tests.figures, tests.modes = v.Figures(), v.Modes
+		}
+	}
 	switch r := g.Result.(type) {
 	case gate.TwoArms:
 		if base == pairing.Base && head == pairing.Head {
-			v = *r.Verdict
+			take(r.Verdict)
 		}
 	case gate.ManyArms:
 		for _, pair := range r.Comparisons {
 			if pair.A == base && pair.B == head {
-				v = pair.Verdict
+				take(&pair.Verdict)
+			}
+		}
+	case gate.Sweep:
+		for _, course := range r.Courses {
+			for _, p := range slices.Concat(course.Points, course.Steps) {
+				if p.From == base && p.To == head {
+					tests.figures = append(tests.figures, p.Result)
+				}
 			}
 		}
 	}
-	if outcome, _ := g.Result.Why(); len(v.Metrics) == 0 || outcome == verdict.CannotJudge {
-		return nil
-	}
-	return &gateTests{figures: v.Figures(), modes: v.Modes, armFactors: g.Experiment.ArmFactors}
+	return tests
 }
 
 // figure returns the gate's result for a metric of a case, or nil if it has none.
-func (g *gateTests) figure(key string, metric runrecord.Metric) *verdict.MetricResult {
+func (g gateTests) figure(key string, metric runrecord.Metric) *verdict.MetricResult {
 	name := casekey.ParseKey(key).Without(g.armFactors...).String() // as pairing.CaseName
-	if i := slices.IndexFunc(g.figures, func(m verdict.MetricResult) bool { return m.Metric == metric && m.Case == name }); i >= 0 {
-		return &g.figures[i]
-	}
-	return nil
+	return verdict.Find(g.figures, name, metric)
 }
 
-// takeFromGate gives the row the estimate, the interval and the counts of slow trials that the gate has for the same pairs.
-func (r *Row) takeFromGate(g *gateTests) {
-	if r.ofGate = g.figure(r.Key, r.Metric); r.ofGate == nil {
-		return
+func (g gateTests) cell(key string, metric runrecord.Metric) *compare.Cell {
+	switch r := g.figure(key, metric); {
+	case r == nil:
+		return g.ranked[metric]
+	case g.reversed:
+		return new(r.Swapped())
+	default:
+		return &r.Cell
 	}
-	r.Comparison = r.ofGate.Comparison
-	base, head := &r.Base, &r.Head
+}
+
+// countSlow gives the row the gate's counts of slow trials, and reports whether there are any.
+func (g gateTests) countSlow(r *Row) bool {
+	i := slices.IndexFunc(g.modes, func(m verdict.SlowModeResult) bool {
+		return r.ofGate != nil && m.Case == r.ofGate.Case && m.Metric == r.Metric
+	})
+	if i < 0 {
+		return false
+	}
+	mode, base, head := &g.modes[i], &r.Base, &r.Head
 	if g.reversed {
-		r.Comparison, base, head = r.Swapped(), head, base
+		base, head = head, base
 	}
-	for i := range g.modes {
-		if mode := &g.modes[i]; mode.Case == r.ofGate.Case && mode.Metric == r.Metric {
-			base.Slow, base.SlowOf, head.Slow, head.SlowOf = mode.Base, mode.N, mode.Head, mode.N
-			if r.SlowP = math.NaN(); mode.Judged {
-				r.SlowP = stat.FisherExact(r.Head.Slow, mode.N, r.Base.Slow, mode.N)
-			}
-		}
+	base.Slow, base.SlowOf, head.Slow, head.SlowOf = mode.Base, mode.N, mode.Head, mode.N
+	if r.SlowP = math.NaN(); mode.Judged {
+		r.SlowP = compare.PMoreOften(r.Head.Slow, mode.N, r.Base.Slow, mode.N)
 	}
+	return true
 }
 
 // exceedsMargin reports whether a gate has shown that the change, for better or worse, is larger than its margin.
@@ -91,12 +128,14 @@ func (r *Row) exceedsMargin() bool { return r.ofGate != nil && r.ofGate.ExceedsM
 // hasMargin reports whether a gate has tested the figure against a margin.
 func (r *Row) hasMargin() bool { return r.ofGate != nil && r.ofGate.IsJudged() }
 
+// isDecided reports whether a gate has shown a change of the figure, or that a main one has kept its margin.
+func (r *Row) isDecided() bool {
+	return r.judged() && r.ofGate != nil && (r.ofGate.Significant || r.Main && r.ofGate.Outcome == verdict.Pass && !r.ofGate.Scouted)
+}
+
 // withGateFindings adds a row for each further metric that exceeds a gate's margin, such as the server's CPU time. Without it,
 // a comparison could show no difference between arms that the gate has failed.
 func (m *Matched) withGateFindings(rows []Row) []Row {
-	if m.gate == nil {
-		return rows
-	}
 	for _, metric := range runrecord.Metrics() {
 		tested := m.gate.figure(m.Base.Key, metric)
 		shown := slices.ContainsFunc(rows, func(r Row) bool { return r.Metric == metric })
@@ -105,24 +144,6 @@ func (m *Matched) withGateFindings(rows []Row) []Row {
 		}
 	}
 	return rows
-}
-
-// decideBesideGate is decide for arms that a gate has tested. A gate asks about each figure and averages none. The rows that it
-// lacks get their parts of the risk.
-func (c *Comparison) decideBesideGate() {
-	rows := slices.Concat(c.judgedByMetric()...)
-	for _, r := range rows {
-		if r.ofGate == nil {
-			r.decide(totalRisk / float64(len(rows)))
-		}
-		switch {
-		case r.rank() != rankSignificant, r.exceedsMargin():
-		case !r.hasMargin():
-			r.Why = r.Label + ": not tested by the gate"
-		default:
-			r.Why = r.Label + ": " + notBeyondMargin
-		}
-	}
 }
 
 const notBeyondMargin = "not shown to exceed the gate's margin"
@@ -135,12 +156,4 @@ func (c *Comparison) marginSuffix() string {
 		return ""
 	}
 	return ", but " + notBeyondMargin
-}
-
-// IntervalName is what a heading or a legend calls the intervals. Those of a gate have the levels of its tests.
-func (c *Comparison) IntervalName() string {
-	if c.tested || c.countRows(func(r *Row) bool { return r.ofGate != nil }) > 0 {
-		return "interval"
-	}
-	return "95 % interval"
 }

@@ -115,9 +115,9 @@ func (r *Row) standsOut(cases int) bool {
 	if cases == 1 || r.FromPairs() || !r.judged() {
 		return true
 	}
-	e := r.Comparison
+	e := r.sample
 	e.Allowance.Machine, e.Allowance.Bias, e.Allowance.Slack = speed.Share{}, 0, 0
-	return e.P() <= rarely/float64(cases-1)
+	return e.Alone().PValue <= rarely/float64(cases-1)
 }
 
 // whyInconclusive says where a regression may hide, or returns "".
@@ -146,7 +146,7 @@ func (c *Comparison) whyInconclusive(limit float64) string {
 			return p.At + " alone has grown by more than the limit allows"
 		}
 	}
-	if cases < len(c.Base.Cells) {
+	if c.countRows(func(r *Row) bool { return r.Main && (!r.FromPairs() || c.Base.hasCell(r.Key)) }) < len(c.Base.Cells) {
 		return "a case of the baseline is missing"
 	}
 	if n := len(c.unread()); n > 0 {

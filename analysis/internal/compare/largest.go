@@ -39,10 +39,32 @@ func (c *Comparison) LargestChanges() []*Row {
 	return slices.DeleteFunc([]*Row{c.largest(contrast.Worse), c.largest(contrast.Better)}, func(r *Row) bool { return r == nil })
 }
 
+// SortWorstFirst puts the heads with most faults first, then those with the largest change for the worse, and the best one last.
+func SortWorstFirst(all []*Comparison) {
+	harm := func(c *Comparison) float64 {
+		var shown []float64
+		for _, r := range c.rowsThat(func(r *Row) bool { return r.Finding.Differs() }) {
+			shown = append(shown, worseBy(r.Change()))
+		}
+		for _, p := range c.Pools {
+			if p.Change.Significant {
+				shown = append(shown, worseBy(p.Change))
+			}
+		}
+		if len(shown) == 0 {
+			return 0
+		}
+		return slices.Max(shown)
+	}
+	slices.SortStableFunc(all, func(a, b *Comparison) int {
+		return cmp.Or(cmp.Compare(b.weight(), a.weight()), cmp.Compare(harm(b), harm(a)))
+	})
+}
+
 // CaseOf returns what tells the case of the row from the others, or "" if it is the only one.
 func (c *Comparison) CaseOf(r *Row) string {
 	if names := c.caseNames(); len(names) > 1 {
-		return names.Of(r.Cell)
+		return names.Of(r.Case)
 	}
 	return ""
 }

@@ -107,7 +107,7 @@ func compareLevels(session Side, rounds *effect.Rounds, groups []*group, factor,
 		default:
 			m := Matched{Name: g.Name, Base: base, Head: head, gate: tests}
 			matched = append(matched, m)
-			c.Rows = append(c.Rows, m.compareInPairs()...)
+			c.Rows = append(c.Rows, m.compareInPairs(m.newRows(), rounds, factor)...)
 		}
 	}
 
@@ -122,12 +122,7 @@ func compareLevels(session Side, rounds *effect.Rounds, groups []*group, factor,
 	c.Differences = append(c.Differences, differences(matched)...)
 	c.noteUnvaried(matched)
 	c.notePromises(matched)
-	if tests == nil {
-		c.decide(rounds)
-		c.takeTested(session.Gate, baseLevel, headLevel)
-	} else {
-		c.decideBesideGate()
-	}
+	c.buildTable(rounds)
 	c.sortRows()
 	c.shortenNames()
 	c.weigh()
@@ -138,8 +133,9 @@ func compareLevels(session Side, rounds *effect.Rounds, groups []*group, factor,
 func compareMain(rounds *effect.Rounds, factor string, base, head *bycase.MeasuredCase) *Row {
 	m := Matched{Base: base, Head: head}
 	r := m.newRow(base.Main.Metric)
-	r.Comparison = rounds.Between(factor, base, head)
-	r.setFinding(cmp.Or(m.whyNotJudged(unfit), m.whyNoPairs()))
+	r.tested = new(rounds.Between(factor, base, head))
+	r.withhold(cmp.Or(m.whyNotJudged(unfit), m.whyNoPairs()))
+	r.read(*r.tested)
 	return &r
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"felix/internal/judge/contrast"
@@ -23,7 +24,7 @@ func (c *Comparison) likeness() string {
 		for _, direction := range []contrast.Finding{contrast.Worse, contrast.Better} {
 			row, change := c.largestPossible(main, direction)
 			if change.Size() >= tooLargeToMiss.Size() {
-				return fmt.Sprintf("Cannot tell whether %s differs from %s: %s", head, base, row.possibilities())
+				return cmp.Or(c.decidedLikeness(), fmt.Sprintf("Cannot tell whether %s differs from %s: ", head, base)) + row.possibilities()
 			}
 			if change.Size() > widest {
 				widest = change.Size()
@@ -42,6 +43,18 @@ func (c *Comparison) likeness() string {
 		text += ", apart from slow trials"
 	}
 	return text
+}
+
+// decidedLikeness begins a conclusion with what pairs have decided, or returns "" if they have not.
+func (c *Comparison) decidedLikeness() string {
+	decided := c.rowsThat((*Row).isDecided)
+	if len(decided) == 0 {
+		return ""
+	}
+	base, head := c.Names()
+	r := slices.MaxFunc(decided, func(a, b *Row) int { return cmp.Compare(a.end(contrast.Worse).Size(), b.end(contrast.Worse).Size()) })
+	return fmt.Sprintf("%s is at most %s %% worse than %s (%s) in %s that pairs have decided, but ",
+		head, phrase.Percent(math.Abs(r.end(contrast.Worse).Ratio-1)), base, r.Label, phrase.Count(len(decided), "case"))
 }
 
 // possibilities says what the interval of an unclear row allows.

@@ -8,8 +8,8 @@ import (
 
 	"felix/analysis/internal/compare"
 	"felix/internal/judge/bycase"
+	judged "felix/internal/judge/compare"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/estimate"
 	"felix/internal/record/runrecord"
 )
 
@@ -19,7 +19,7 @@ func TestFirstLineWithoutADifference(t *testing.T) {
 		cannotTell     = "Cannot tell whether b differs from a: "
 	)
 	row := func(m runrecord.Metric, low, high float64) compare.Row {
-		return compare.Row{Metric: m, Label: m.Label(), Main: m != p99, Finding: contrast.Unclear, Comparison: estimate.Comparison{Change: contrast.Within(1, low, high)}}
+		return compare.Row{Metric: m, Label: m.Label(), Main: m != p99, Finding: contrast.Unclear, Cell: judged.Cell{Change: contrast.Within(1, low, high)}}
 	}
 	notJudged := row(p99, 0.1, 9)
 	notJudged.Finding = compare.NotJudged
@@ -50,7 +50,7 @@ func TestVastBoundsAreNoFigures(t *testing.T) {
 		trials := compare.SideResult{MeasuredCase: &bycase.MeasuredCase{}}
 		return compare.Row{
 			Metric: m, Label: m.Label(), Main: m == runrecord.P50, Finding: contrast.Unclear, Base: trials, Head: trials,
-			Comparison: estimate.Comparison{Change: contrast.Within(1, 0.9, high), Enough: true},
+			Cell: judged.Cell{Change: contrast.Within(1, 0.9, high), Enough: true},
 		}
 	}
 	rows := []compare.Row{row(runrecord.P50, 1.4), row(runrecord.P99, 11073)}
@@ -71,7 +71,7 @@ func TestNarrowIntervalIsNotCalledUnclear(t *testing.T) {
 		trials := compare.SideResult{MeasuredCase: &bycase.MeasuredCase{}}
 		return compare.Row{
 			Metric: m, Label: m.Label(), Main: m == runrecord.P50, Finding: contrast.Unclear, Base: trials, Head: trials,
-			Comparison: estimate.Comparison{Change: contrast.Within(1, low, high), Enough: true, Pairs: 6},
+			Cell: judged.Cell{Change: contrast.Within(1, low, high), Enough: true, Pairs: 6},
 		}
 	}
 	c := compare.Comparison{Base: side("a"), Head: side("b"), Factor: compare.ArmFactor}

@@ -17,8 +17,8 @@ type Matched struct {
 	Name       string // human-readable name of the case
 	Base, Head *bycase.MeasuredCase
 
-	gate    *gateTests // nil unless the sides are arms that a gate has tested
-	anyHost bool       // the sides are compared through a common base
+	gate    gateTests // empty unless the sides are arms that a gate has tested
+	anyHost bool      // the sides are compared through a common base
 }
 
 // Match returns the cases that both sides measured. If each side has exactly one cell, the two cells

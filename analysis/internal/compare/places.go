@@ -6,15 +6,13 @@ import (
 	"slices"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/explain"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/explained"
 	"felix/internal/small/phrase"
 )
-
-// riskOfPlaces is shared by the stages and the connections of all cases.
-const riskOfPlaces = 0.004
 
 // UsedRecords returns the records of the trials that count towards the figures of a cell.
 func (s Side) UsedRecords(c *bycase.MeasuredCase) (used []*runrecord.Record, err error) {
@@ -49,18 +47,24 @@ type place struct {
 // findPlaces looks for changed places in two sessions of one system, in the order of the rows. A busy neighbour can hold messages
 // up in any stage.
 func (c *Comparison) findPlaces() error {
-	cases := c.countRows(func(r *Row) bool { return r.Main })
-	for i := range c.Rows {
-		r := &c.Rows[i]
-		if !r.Main || !r.judged() || r.neighbourExplains() || r.Base.Case.System != r.Head.Case.System {
+	rows := c.rowsThat(func(r *Row) bool { return r.Main })
+	cases := len(rows)
+	for i := range c.passedOver {
+		rows = append(rows, &c.passedOver[i])
+	}
+	for _, r := range rows {
+		if !r.judged() || r.ofRatios || r.neighbourExplains() || r.Base.Case.System != r.Head.Case.System {
 			continue
 		}
 		trials, err := TrialsOf(*r.matched(), c.Base, c.Head)
 		if err != nil {
 			return err
 		}
+		if r.FromPairs() && len(trials.Base) == 0 { // they are those of another session
+			continue
+		}
 		r.stages = trials.StageShifts()
-		for _, change := range explain.ChangedPlaces(&trials, riskOfPlaces/float64(cases)) {
+		for _, change := range explain.ChangedPlaces(&trials, compare.RiskOfPlaces/float64(cases)) {
 			c.places = append(c.places, place{change, *r})
 		}
 	}
@@ -122,7 +126,7 @@ func (c *Comparison) Where() (sentences []string) {
 	names := c.caseNames()
 	for _, group := range c.placeGroups() {
 		text := fmt.Sprintf("%s, n=%d", explained.Place(&group[0].Change), group[0].N)
-		switch name := names.Of(group[0].in.Cell); {
+		switch name := names.Of(group[0].in.Case); {
 		case len(group) > 1:
 			text += fmt.Sprintf(" (%s; also in %s)", name, phrase.Count(len(group)-1, "other case"))
 		case len(names) > 1:

@@ -180,7 +180,7 @@ func (c *Comparison) How() string {
 	case c.CommonBase != "":
 		return "Each side was measured in pairs with a common base, " + c.CommonBase + ", and its figures are ratios to that."
 	case c.countRows((*Row).FromPairs) > 0:
-		return "Paired afterwards: " + c.PairsNote()[0] + ". Any others compare sessions that ran at different times."
+		return "Paired: " + c.Sources()[0] + ". Any others compare sessions that ran at different times."
 	case c.KnowsSpeed():
 		return "Unpaired: " + c.SpeedNote() + "."
 	case !c.Paired():

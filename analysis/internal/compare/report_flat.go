@@ -8,6 +8,7 @@ import (
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/gate"
+	"felix/internal/small/optional"
 )
 
 // Schema is the format version of the JSON document.
@@ -75,9 +76,10 @@ type jsonComparison struct {
 }
 
 type jsonSide struct {
-	Label       string  `json:"label"`
-	SessionID   *string `json:"session_id"`
-	Description string  `json:"is"` // session, build and host
+	Label        string  `json:"label"`
+	SessionLabel string  `json:"session_label,omitempty"`
+	SessionID    *string `json:"session_id"`
+	Description  string  `json:"is"` // session, build and host
 }
 
 func jsonComparisonOf(c *Comparison) jsonComparison {
@@ -103,12 +105,14 @@ func jsonComparisonOf(c *Comparison) jsonComparison {
 }
 
 func jsonSideOf(s *Side) jsonSide {
-	side := jsonSide{Label: s.Label, Description: s.description()}
+	side := jsonSide{Label: s.Label, SessionLabel: s.sessionLabel(), Description: s.description()}
 	if s.Session != nil {
 		side.SessionID = &s.Session.SessionID
 	}
 	return side
 }
+
+func (s Side) sessionLabel() string { return optional.OrZero(s.Session).Label }
 
 func emptyIfNil[T any](list []T) []T {
 	return append([]T{}, list...)
@@ -149,7 +153,7 @@ func fieldsOf(c *Comparison, r *Row) flat.Row {
 		{"base", c.Base.Label},
 		{"head", c.Head.Label},
 		{"paired_by", flat.Text(c.Factor)},
-		{"cell", r.Cell},
+		{"cell", r.Case},
 		{"key", r.Key},
 		{"metric", string(r.Metric)},
 		{"unit", r.unit()},
@@ -169,7 +173,8 @@ func fieldsOf(c *Comparison, r *Row) flat.Row {
 		{"speed_ratio", flat.Number(r.Faster)},
 		{"common_base", flat.Text(c.CommonBase)},
 	}
-	return slices.Concat(fields, sideFields("base_", &r.Base), sideFields("head_", &r.Head))
+	labels := flat.Row{{"base_session_label", flat.Text(c.Base.sessionLabel())}, {"head_session_label", flat.Text(c.Head.sessionLabel())}}
+	return slices.Concat(fields, sideFields("base_", &r.Base), sideFields("head_", &r.Head), labels)
 }
 
 // sideFields returns the fields that describe one side of a row. The prefix is "base_" or "head_".

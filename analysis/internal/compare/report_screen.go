@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
 	"felix/internal/show/display"
 	"felix/internal/show/verdicts"
@@ -104,13 +104,13 @@ func (c *Comparison) screenOf(rows []*Row, findings []string) display.Screen {
 	baseName, headName := c.Sides.Words()
 	s := display.Screen{
 		Headline: c.Headline(c.Conclusion()),
-		Reasons:  slices.Concat(c.Unvaried.Sentences(), c.Evidence(), c.PairsNote(), findings, c.warnings()),
+		Reasons:  slices.Concat(c.Unvaried.Sentences(), c.Evidence(), c.Sources(), findings, c.warnings()),
 		Table:    display.Table{Header: []string{"metric", baseName + " -> " + headName, "change", c.IntervalName(), "n", "finding"}},
 	}
 	names := c.caseNames()
 	for _, name := range casesOf(rows) {
 		for _, r := range rows {
-			if r.Cell == name {
+			if r.Case == name {
 				s.Table.Rows = append(s.Table.Rows, display.Row{Case: names.Of(name), Columns: r.columns()})
 			}
 		}
@@ -125,7 +125,7 @@ func (c *Comparison) screenOf(rows []*Row, findings []string) display.Screen {
 }
 
 func casesOf(rows []*Row) []string {
-	return phrase.Distinct(phrase.Each(rows, func(r *Row) string { return r.Cell }))
+	return phrase.Distinct(phrase.Each(rows, func(r *Row) string { return r.Case }))
 }
 
 // caseNames returns names that only tell the cases apart.
@@ -221,7 +221,7 @@ func (r *Row) columns() []string {
 	switch {
 	case r.FromPairs():
 		n += " pairs"
-	case r.Design == estimate.Sessions:
+	case r.Design == compare.Sessions:
 		n = fmt.Sprintf("%d/%d", len(r.Base.values), len(r.Head.values))
 	case r.DroppedPairs > 0:
 		n += fmt.Sprintf(" (%d dropped)", r.DroppedPairs)

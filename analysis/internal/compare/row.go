@@ -6,19 +6,21 @@ import (
 	"slices"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/estimate"
+	"felix/internal/judge/effect"
 	"felix/internal/judge/explain"
 	"felix/internal/judge/stat"
 	"felix/internal/judge/unvaried"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
+	"felix/internal/record/store"
 	"felix/internal/small/phrase"
 )
 
 // Row compares one metric of one cell.
 type Row struct {
-	Cell   string // name of the cell, without the factors that all cells share
+	Case   string // its name, without the factors that all cases share
 	Key    string // identifies the case; the base's key if levels are compared
 	Metric runrecord.Metric
 	Label  string // human-readable name of the metric
@@ -28,8 +30,8 @@ type Row struct {
 
 	Base, Head SideResult
 
-	// Comparison has the ratio and its interval, which are NaN if unknown. Change completes it with the finding of the row.
-	estimate.Comparison
+	// Cell has the ratio and its interval, which are NaN if unknown. Change completes it with the finding of the row.
+	compare.Cell
 
 	Faster       float64 // the speed of the machine for head divided by that for base; NaN if unknown, and in pairs
 	DroppedPairs int     // pairs in which a trial is not valid or lacks the metric
@@ -38,11 +40,15 @@ type Row struct {
 	Finding contrast.Finding // it is no verdict of pass or fail
 	Why     string           // why the row is not judged or has no ratio, or why a gate does not name its difference
 
-	stages    explain.StageShifts   // of the main row of two sessions
-	watched   bool                  // the row is there only because head is several times worse
-	ofRatios  bool                  // the figures of both sides are ratios to a common base
-	ofGate    *verdict.MetricResult // nil unless a gate has the figure, and so has given the Comparison
-	settledIn string                // the session that has the pairs of the row; see FromPairs
+	stages   explain.StageShifts // of the main row of two sessions
+	watched  bool                // the row is there only because head is several times worse
+	ofRatios bool                // the figures of both sides are ratios to a common base
+
+	sample     compare.Sample
+	tested     *compare.Cell         // in the table of the gate, the ranking or the effects of its session; may be nil
+	ofGate     *verdict.MetricResult // nil unless a gate has the figure
+	besideGate bool                  // a gate has tested the two sides
+	pairedIn   *store.Session        // see FromPairs
 }
 
 // SideResult is one side's measurement of a row's metric.
@@ -62,7 +68,7 @@ const (
 	NoRatio   contrast.Finding = "no ratio"
 )
 
-// newRows returns one row per metric, main metric first. The caller fills in the ratio and the finding.
+// newRows returns one row per metric, main metric first. The caller fills in the sample.
 func (m *Matched) newRows() []Row {
 	var rows []Row
 	metrics := m.Base.Case.ComparedMetrics()
@@ -81,7 +87,7 @@ func (m *Matched) newRows() []Row {
 
 func (m *Matched) newRow(metric runrecord.Metric) Row {
 	return Row{
-		Cell:   m.Name,
+		Case:   m.Name,
 		Key:    m.Base.Key,
 		Metric: metric,
 		Label:  bycase.Figure{Reported: m.Base.Figure(metric).Reported || m.Head.Figure(metric).Reported}.Marked(m.Base.Case.Label(metric)),
@@ -119,7 +125,7 @@ func (r *Row) countSlow(againstBase bool) {
 	// With fewer trials per side, most head trials would have to be slow for a significant result.
 	const minTrials = 8
 	if len(base) >= minTrials && len(head) >= minTrials {
-		r.SlowP = stat.FisherExact(r.Head.Slow, r.Head.SlowOf, r.Base.Slow, r.Base.SlowOf)
+		r.SlowP = compare.PMoreOften(r.Head.Slow, r.Head.SlowOf, r.Base.Slow, r.Base.SlowOf)
 	}
 }
 
@@ -140,11 +146,15 @@ func (r *Row) speeds(values []float64) []float64 {
 	return speeds
 }
 
-// setFinding sets Finding and Why. A non-empty whyNotJudged is the reason to withhold judgement.
-func (r *Row) setFinding(whyNotJudged string) {
+// withhold sets Finding and Why if the row can have no finding of its own. A non-empty whyNotJudged is one reason for that.
+func (r *Row) withhold(whyNotJudged string) {
+	ratio, enough := r.sample.Ratio, r.sample.Enough
+	if r.tested != nil {
+		ratio, enough = r.tested.Ratio, r.tested.Enough
+	}
 	whyNotMetric := r.matched().whyNotJudged(unvaried.OtherMeasuring|unvaried.OtherOrigin, r.Metric)
 	switch {
-	case math.IsNaN(r.Ratio):
+	case math.IsNaN(ratio):
 		r.Finding = NoRatio
 		r.Why = r.WhyFor(contrast.Sides{})
 	case whyNotJudged != "":
@@ -156,16 +166,14 @@ func (r *Row) setFinding(whyNotJudged string) {
 	case r.Base.Figure.Obscured || r.Head.Figure.Obscured:
 		r.Finding, r.Why = NotJudged, r.Label+": "+bycase.MarkObscured.Words()
 		r.SlowP = math.NaN()
-	case !r.Enough:
+	case !enough:
 		r.Finding = Few
-	default:
-		r.Finding = r.direction() // of the row alone; see Comparison.decide
 	}
 }
 
 // Change returns what the row has found.
 func (r *Row) Change() contrast.Change {
-	c := r.Comparison.Change
+	c := r.Cell.Change
 	c.Base, c.Head, c.Unit = r.Base.median, r.Head.median, phrase.Either(r.ofRatios, r.unit(), r.Metric.UnitForPeople())
 	c.HigherIsBetter, c.Significant = r.Metric.HigherIsBetter(), r.Finding.Differs()
 	return c
@@ -176,7 +184,7 @@ func (r *Row) P() float64 {
 	if !r.judged() {
 		return math.NaN()
 	}
-	return r.Comparison.P()
+	return r.PValue
 }
 
 // FindingText words the finding for a reader.
@@ -186,6 +194,12 @@ func (r *Row) FindingText() string {
 	}
 	return string(r.Finding)
 }
+
+// BetweenSessions reports whether the row has no pairs of its two sides.
+func (r *Row) BetweenSessions() bool { return r.Design == compare.Sessions }
+
+// isApart reports whether the row is judged by trials that ran at different times.
+func (r *Row) isApart() bool { return r.judged() && !r.ofRatios && !r.FromPairs() }
 
 // lacksBaseline reports whether the row has a lesser figure that base has not measured, such as the p99 of a short trial.
 func (r *Row) lacksBaseline() bool { return !r.Main && len(r.Base.values) == 0 }
@@ -204,7 +218,7 @@ func (r *Row) WhyFor(sides contrast.Sides) string {
 		return "no valid trial of " + baseName + " has a value"
 	case head == 0:
 		return "no valid trial of " + headName + " has a value"
-	case r.Pairs == 0 && r.DroppedPairs > 0:
+	case r.sample.Pairs == 0 && r.DroppedPairs > 0:
 		return "no pair has a value on both sides"
 	case r.Base.Figure.Median > 0: // unnumbered trials cannot be paired
 		return "no trial is in a pair"
@@ -212,29 +226,29 @@ func (r *Row) WhyFor(sides contrast.Sides) string {
 	return "the value of " + baseName + " is zero"
 }
 
-// compareInPairs compares the trials of base and head pair by pair, and returns one row per metric.
+// compareInPairs compares the trials of base and head pair by pair, and completes the rows.
 //
 // A base trial and a head trial form a pair if they have the same pair number. The two ran close
-// together, so drift in the machine's speed barely affects their ratio.
-func (m *Matched) compareInPairs() []Row {
+// together, so drift in the machine's speed barely affects their ratio. rounds and factor are for levels that are no arms.
+func (m *Matched) compareInPairs(rows []Row, rounds *effect.Rounds, factor string) []Row {
 	whyNotJudged := cmp.Or(m.whyNotJudged(unfit), m.whyNoPairs())
 	judged := whyNotJudged == ""
 	// The arms of an A/B test should be equally fast, so head's slow trials are judged against base.
 	// Two payloads, for example, need not be, so there each side is judged on its own.
 	slowAgainstBase := judged && m.Base.Arm != m.Head.Arm
 
-	rows := m.withGateFindings(m.newRows())
+	rows = m.withGateFindings(rows)
 	for i := range rows {
 		r := &rows[i]
-		r.Comparison, r.DroppedPairs = bycase.Compare(m.Base, m.Head, r.Metric), bycase.PairsOf(m.Base, m.Head, r.Metric).Lost
-		r.countSlow(slowAgainstBase)
-		if m.gate != nil {
-			r.takeFromGate(m.gate)
+		r.sample, r.DroppedPairs = bycase.SampleOf(m.Base, m.Head, r.Metric), bycase.PairsOf(m.Base, m.Head, r.Metric).Lost
+		r.tested, r.ofGate, r.besideGate = m.gate.cell(r.Key, r.Metric), m.gate.figure(r.Key, r.Metric), len(m.gate.figures) > 0
+		if r.isEffect() {
+			r.tested = new(rounds.Between(factor, m.Base, m.Head))
 		}
-		if r.Pairs > 0 { // the medians of the pairs, as in the verdict and its explanation
-			r.Base.median, r.Head.median = r.Comparison.Base, r.Comparison.Head
+		if !m.gate.countSlow(r) {
+			r.countSlow(slowAgainstBase)
 		}
-		r.setFinding(whyNotJudged)
+		r.withhold(whyNotJudged)
 	}
 	return rows
 }

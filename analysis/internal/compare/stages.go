@@ -71,7 +71,7 @@ func (r *Row) shareOfWakeups() float64 {
 }
 
 // expectedOfWakeups is shareOfWakeups without the proof by stages. That much of a growth is no evidence against head.
-func (r *Row) expectedOfWakeups() float64 { return max(0, r.Allowance.Bias) }
+func (r *Row) expectedOfWakeups() float64 { return max(0, r.sample.Allowance.Bias) }
 
 // meanIn returns the mean of a share over the rows of a pool.
 func (c *Comparison) meanIn(p *Pool, shareOf func(*Row) float64) (mean float64) {

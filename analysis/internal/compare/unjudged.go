@@ -6,19 +6,25 @@ import (
 	"strings"
 
 	"felix/internal/judge/bycase"
-	"felix/internal/judge/estimate"
+	"felix/internal/judge/compare"
 	"felix/internal/small/phrase"
 )
 
 // has reports whether the name of the side stands for a measurement of the case, even one that was not read.
 func (s Side) has(key string) bool {
-	return slices.Contains(s.Unread, key) || slices.ContainsFunc(s.Cells, func(c bycase.MeasuredCase) bool { return c.Key == key })
+	return slices.Contains(s.Unread, key) || s.hasCell(key)
+}
+
+func (s Side) hasCell(key string) bool {
+	return slices.ContainsFunc(s.Cells, func(c bycase.MeasuredCase) bool { return c.Key == key })
 }
 
 // unread returns the keys of the cases that both sides have, but one of them only in a session that could not be joined with its others.
 func (c *Comparison) unread() []string {
 	keys := phrase.Distinct(slices.Concat(c.Base.Unread, c.Head.Unread))
-	return slices.DeleteFunc(keys, func(key string) bool { return !c.Base.has(key) || !c.Head.has(key) })
+	return slices.DeleteFunc(keys, func(key string) bool {
+		return !c.Base.has(key) || !c.Head.has(key) || slices.Contains(c.readInPairs, key)
+	})
 }
 
 const whyUnread = "measured in sessions of another kind, which need a comparison of their own"
@@ -43,7 +49,7 @@ func (c *Comparison) Unjudged() (sentences []string) {
 	add := func(name, why string) { reasons, cases[why] = append(reasons, why), append(cases[why], name) }
 	names, unread := c.caseNames(), c.unread()
 	for _, r := range c.rowsThat(func(r *Row) bool { return r.Main && r.lacksJudgement() && len(names)+len(c.Missing) > 1 }) {
-		add(names.Of(r.Cell), c.whyUnjudged(r))
+		add(names.Of(r.Case), c.whyUnjudged(r))
 	}
 	for _, m := range c.Missing {
 		if c.Base.has(m.Key) && c.Head.has(m.Key) && !slices.Contains(unread, m.Key) {
@@ -79,7 +85,7 @@ func (s Side) WithCase(key string) Side {
 
 // whyNoPairs returns the reason not to pair the trials of two levels by their numbers, or "". Only the rounds of one session do that.
 func (m *Matched) whyNoPairs() string {
-	if bycase.DesignOf(m.Base, m.Head) == estimate.Sessions {
+	if bycase.DesignOf(m.Base, m.Head) == compare.Sessions {
 		return "the levels ran in different sessions"
 	}
 	return ""

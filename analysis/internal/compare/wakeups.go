@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"felix/internal/judge/bycase"
-	"felix/internal/judge/estimate"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/stat"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -59,7 +59,7 @@ func (r *Row) allowForWakeups() {
 	slower := r.slowerWakeups()
 	if ns := r.loneWakeupsNs(); ns != 0 {
 		share := math.Log1p(math.Abs(ns) / min(r.Base.median, r.Head.median))
-		r.Allowance.Bias = math.Copysign(min(share, math.Abs(slower)), slower)
+		r.sample.Allowance.Bias = math.Copysign(min(share, math.Abs(slower)), slower)
 		return
 	}
 	eitherWay, along := reorderingPower*math.Abs(slower), wakeupPower*slower
@@ -72,14 +72,14 @@ func (r *Row) allowForWakeups() {
 	case r.Metric.HigherIsBetter():
 		along = -along
 	}
-	most := math.Log(estimate.SlowWakeups)
-	r.Allowance.Machine.Most += min(most, max(eitherWay, along))
-	r.Allowance.Machine.Least -= min(most, max(eitherWay, -along))
+	most := math.Log(compare.SlowWakeups)
+	r.sample.Allowance.Machine.Most += min(most, max(eitherWay, along))
+	r.sample.Allowance.Machine.Least -= min(most, max(eitherWay, -along))
 }
 
 // wakeupNote returns a sentence on the first case whose wake-ups differ, if there is one.
 func (c *Comparison) wakeupNote() []string {
-	rows := c.rowsThat(func(r *Row) bool { return r.Main && r.judged() && r.slowerWakeups() != 0 })
+	rows := c.rowsThat(func(r *Row) bool { return r.Main && r.isApart() && r.slowerWakeups() != 0 })
 	if len(rows) == 0 {
 		return nil
 	}

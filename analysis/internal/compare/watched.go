@@ -12,10 +12,6 @@ import (
 
 // Every figure without a row of its own is watched, as in a gate: it gets a row if it is several times worse in head.
 
-// riskOfWatched is shared by all figures that could have got such a row. With totalRisk and riskOfPlaces, it stays below the
-// promised 5 %.
-const riskOfWatched = 0.005
-
 // LeftOut names a figure that both sides have in a case, but that has no row.
 type LeftOut struct {
 	Key    string           `json:"key"`
@@ -80,15 +76,6 @@ func (m *Matched) whyConfounded(r *Row) string {
 		return r.Label + ": " + unequalLength
 	}
 	return ""
-}
-
-// decideWatched is decide for the watched rows. They were chosen for their size, so they have no average.
-func (c *Comparison) decideWatched(cases int) {
-	for i := range c.Rows {
-		if r := &c.Rows[i]; r.watched && r.judged() {
-			r.decide(riskOfWatched / float64(cases*len(runrecord.MetricInfos)))
-		}
-	}
 }
 
 // addRows adds the rows of a case, and notes which figures they leave out.

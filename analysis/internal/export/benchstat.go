@@ -29,7 +29,7 @@ func (s *Set) WriteBench(w io.Writer) (lines int, err error) {
 	for i, name := range s.uniqueNames() {
 		c := &s.Cells[i]
 		previous := header
-		header = benchHeaderOf(c, hosts.Key(c.Host))
+		header = s.benchHeaderOf(c, hosts.Key(c.Host))
 		header.writeChanges(b, previous)
 		lines += s.writeBenchTrials(b, c, benchName(c.Case.System, name))
 	}
@@ -44,11 +44,11 @@ type benchHeader struct {
 	host, toolchain, source string
 }
 
-func benchHeaderOf(c *bycase.MeasuredCase, host runrecord.HostID) benchHeader {
+func (s *Set) benchHeaderOf(c *bycase.MeasuredCase, host runrecord.HostID) benchHeader {
 	h := benchHeader{
 		host:      "host: " + optional.Text(new(host.String())),
 		toolchain: "go: " + optional.Text(&c.Build.Go),
-		source:    "# " + sourceText(c),
+		source:    "# " + s.sourceText(c),
 	}
 	if c.Case.System == workload.SystemFelix {
 		h.source += ", quic-go " + optional.Text(c.Build.QuicGo)

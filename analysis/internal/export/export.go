@@ -24,9 +24,10 @@ import (
 
 // Set holds the results to export.
 type Set struct {
-	Cells []bycase.MeasuredCase
-	Names map[string]string // display names, keyed by Cell.Key; the key itself is the fallback
-	Runs  map[string]Run    // keyed by Trial.RunID
+	Cells  []bycase.MeasuredCase
+	Names  map[string]string // display names, keyed by Cell.Key; the key itself is the fallback
+	Runs   map[string]Run    // keyed by Trial.RunID
+	Labels map[string]string // of the sessions, by their ids; all trials of a cell have the same
 
 	// Beside gives trackers the ratios to a base. With OnlyRatios they get no medians, which would follow the machine.
 	Beside     []compare.Beside
@@ -104,17 +105,33 @@ func (s *Set) columnsOf(c *bycase.MeasuredCase) []column {
 	return found
 }
 
-// uniqueNames returns one name per cell, unique among the cells with valid trials. The commit of the server, the build id
-// or the cell id is appended only to resolve a conflict, so a cell normally keeps its name from build to build.
+// uniqueNames returns one name per cell, unique among the cells with valid trials. The session's label, the commit of the
+// server, the build id or the cell id is appended only to resolve a conflict, so a cell normally keeps its name from build to build.
 func (s *Set) uniqueNames() []string {
 	names := make([]string, len(s.Cells))
 	for i := range s.Cells {
 		names[i] = s.caseName(&s.Cells[i])
 	}
+	s.disambiguate(names, func(c *bycase.MeasuredCase) string { return " label=" + cmp.Or(s.labelOf(c), "none") })
 	s.disambiguate(names, func(c *bycase.MeasuredCase) string { return " server=" + optional.Text(&c.ServerName) })
 	s.disambiguate(names, func(c *bycase.MeasuredCase) string { return " build=" + buildID(&c.Build) })
 	s.disambiguate(names, func(c *bycase.MeasuredCase) string { return " cell=" + c.ID })
 	return names
+}
+
+func (s *Set) labelOf(c *bycase.MeasuredCase) string {
+	if len(c.Trials) == 0 {
+		return ""
+	}
+	return oneWord(s.Labels[c.Trials[0].Session], "_")
+}
+
+// sourceText is codeText after the label of the session.
+func (s *Set) sourceText(c *bycase.MeasuredCase) string {
+	if label := s.labelOf(c); label != "" {
+		return "label " + label + " of " + codeText(c)
+	}
+	return codeText(c)
 }
 
 // caseName names what a cell measures. Cells of different builds or settings can have the same name.
@@ -170,9 +187,9 @@ func oneWord(name, separator string) string {
 	}, joined)
 }
 
-// sourceText names the source code by its commit and the digest of its files. For a system other than Felix that is only the
+// codeText names the source code by its commit and the digest of its files. For a system other than Felix that is only the
 // code of the bench, so the system comes first.
-func sourceText(c *bycase.MeasuredCase) string {
+func codeText(c *bycase.MeasuredCase) string {
 	commit := optional.Text(c.Build.Commit)
 	if optional.OrZero(c.Build.Dirty) { // the working tree had uncommitted changes
 		commit += "-DIRTY"

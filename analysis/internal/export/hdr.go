@@ -46,7 +46,7 @@ func (s *Set) WriteHGRM(w io.Writer, cellIndex int) error {
 		return err
 	}
 	fmt.Fprintf(b, "# values in us; %s of %s in %d valid trials\n", latencyName(c), c.Case.Counted(merged.N), c.N)
-	fmt.Fprintf(b, "# case %s\n# %s\n", s.uniqueNames()[cellIndex], sourceText(c))
+	fmt.Fprintf(b, "# case %s\n# %s\n", s.uniqueNames()[cellIndex], s.sourceText(c))
 	return b.Flush()
 }
 

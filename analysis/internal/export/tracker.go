@@ -28,7 +28,7 @@ type TrackerEntry struct {
 // direction per file, so the entries are split by whether bigger or smaller values are better.
 func (s *Set) Tracker() (bigger, smaller []TrackerEntry) {
 	s.eachFigure(func(c *bycase.MeasuredCase, name string, col column, figure bycase.Figure) {
-		if entry := trackerEntryOf(c, name, col, figure); col.metric.HigherIsBetter() {
+		if entry := s.trackerEntryOf(c, name, col, figure); col.metric.HigherIsBetter() {
 			bigger = append(bigger, entry)
 		} else {
 			smaller = append(smaller, entry)
@@ -80,12 +80,12 @@ func (s *Set) ratioNames() []string {
 }
 
 // trackerEntryOf returns the entry for one metric of a cell.
-func trackerEntryOf(c *bycase.MeasuredCase, cellName string, col column, figure bycase.Figure) TrackerEntry {
+func (s *Set) trackerEntryOf(c *bycase.MeasuredCase, cellName string, col column, figure bycase.Figure) TrackerEntry {
 	entry := TrackerEntry{
 		Name:  cellName + " " + col.Name,
 		Unit:  col.Unit,
 		Value: roundForTracker(figure.Median / col.Divisor),
-		Extra: trackerExtra(c, col, figure.N),
+		Extra: s.trackerExtra(c, col, figure.N),
 	}
 	if optional.Finite(figure.Low) && optional.Finite(figure.High) {
 		low := roundForTracker(figure.Low / col.Divisor)
@@ -97,7 +97,7 @@ func trackerEntryOf(c *bycase.MeasuredCase, cellName string, col column, figure 
 
 // trackerExtra returns the Extra text of an entry: the number of trials, any warnings, the commit and
 // the host, on separate lines.
-func trackerExtra(c *bycase.MeasuredCase, col column, trials int) string {
+func (s *Set) trackerExtra(c *bycase.MeasuredCase, col column, trials int) string {
 	lines := []string{fmt.Sprintf("n=%d", trials)}
 	if col.isRatio {
 		lines[0] += " pairs"
@@ -108,7 +108,7 @@ func trackerExtra(c *bycase.MeasuredCase, col column, trials int) string {
 	if col.kind == workload.KindQueueingDelay {
 		lines = append(lines, latencyName(c)) // warns that this is not per-message latency
 	}
-	lines = append(lines, sourceText(c), "host "+optional.Text(new(c.Host.String())))
+	lines = append(lines, s.sourceText(c), "host "+optional.Text(new(c.Host.String())))
 	return strings.Join(lines, "\n")
 }
 

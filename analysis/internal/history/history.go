@@ -17,13 +17,14 @@ import (
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/speed"
 	"felix/internal/judge/unvaried"
+	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/small/optional"
 )
 
 // DefaultLevel is the default significance level, for all series together.
-const DefaultLevel = 0.05
+const DefaultLevel = verdict.DefaultAlpha
 
 // Options say what counts as a change.
 type Options struct {

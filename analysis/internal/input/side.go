@@ -33,7 +33,6 @@ func readSides(resultsDir string, names []string, say load.Say) ([]compare.Side,
 	sides := make([]compare.Side, len(found))
 	for i := 0; i < len(found) && err == nil; i++ {
 		sides[i], err = ReadSide(names[i], found[i], say)
-		sides[i].Edited, sides[i].Unread = found[i].Edited, found[i].Unread
 	}
 	return sides, err
 }
@@ -130,7 +129,7 @@ func ReadSideWithGrouper(
 	if err != nil {
 		return side, fmt.Errorf("%s: %w", label, err)
 	}
-	side.Label = label
+	side.Label, side.Commit, side.Edited, side.Unread = label, found.Commit, found.Edited, found.Unread
 	if found.State != "" {
 		var chosen []bycase.MeasuredCase
 		for _, member := range found.Session.Members() {

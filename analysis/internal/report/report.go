@@ -47,7 +47,6 @@ func Load(resultsDir string, names []string, say load.Say) (*Report, error) {
 		if err != nil {
 			return nil, err
 		}
-		s.Unread = f.Unread
 		sr.sessions = append(sr.sessions, s)
 	}
 
@@ -57,11 +56,8 @@ func Load(resultsDir string, names []string, say load.Say) (*Report, error) {
 		for i, s := range sr.sessions {
 			s.Label = names[i]
 		}
-		if err := sr.compareWithFirst(); err != nil {
+		if err := sr.compareWithFirst(say); err != nil {
 			return nil, err
-		}
-		for _, c := range sr.comparisons {
-			input.AddLaterPairs(c, resultsDir, say)
 		}
 		sr.labelCellsAndRuns()
 	case first.Session.Kind == store.SessionKindAB:
@@ -93,16 +89,17 @@ func findReportSessions(resultsDir string, names []string, say load.Say) ([]load
 }
 
 // compareWithFirst adds a comparison of each later session with the first.
-func (sr *Report) compareWithFirst() error {
+func (sr *Report) compareWithFirst(say load.Say) error {
 	base := sr.sessions[0]
 	base.Links = input.Links(sr.resultsDir)
 	for _, s := range sr.sessions[1:] {
-		c, err := compare.Sessions(base.Side, s.Side)
+		c, err := input.Compare(sr.resultsDir, base.Side, s.Side, say)
 		if err != nil {
 			return cli.Usagef(reportHint, "%w", err)
 		}
 		sr.comparisons = append(sr.comparisons, c)
 	}
+	compare.SortWorstFirst(sr.comparisons)
 	return nil
 }
 

@@ -9,7 +9,6 @@ import (
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/view"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/estimate"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
@@ -31,7 +30,7 @@ func (sr *Report) sides() contrast.Sides {
 func (sr *Report) leadsWithChart() bool {
 	hasTwoSides := sr.sides().Named() || sr.comparesTwoVersions()
 	return hasTwoSides && slices.ContainsFunc(sr.comparisons[0].Rows, func(r compare.Row) bool {
-		return r.Enough && (r.Design != estimate.Pairs || r.Pairs >= stat.FewestPairs) // with fewer, a gate's intervals are very wide
+		return r.Enough && (r.Level.Within == 0 || r.Pairs >= stat.FewestPairs) // with fewer, a gate's intervals are very wide
 	})
 }
 

@@ -152,7 +152,7 @@ func addComparison(p *Page, c *compare.Comparison, trust string) {
 		p.Notes = append(slices.Clip(p.Notes), asSentence(note))
 	}
 	p.Verdict, p.Trust = c.Conclusion(), trust
-	p.Notes = slices.Concat(p.Notes, c.Unjudged(), c.Evidence(), c.PairsNote(), c.Pooled(), c.Where())
+	p.Notes = slices.Concat(p.Notes, c.Unjudged(), c.Evidence(), c.Sources(), c.Pooled(), c.Where())
 	if next := c.Next(); next != "" {
 		p.Notes = append(p.Notes, "Pairs of trials can tell more: "+next)
 	}
@@ -177,7 +177,7 @@ func comparisonFigure(row *compare.Row) Figure {
 	change := row.Change()
 	return Figure{
 		What:     row.Metric.Info().PlainName,
-		Case:     row.Cell,
+		Case:     row.Case,
 		Value:    change.Words(),
 		Interval: fmt.Sprintf("95 %% interval %s, n=%d and %d trials", change.Span(), row.Base.Figure.N, row.Head.Figure.N),
 		Tone:     toneOf(change.Finding()),

@@ -12,7 +12,6 @@ import (
 	"felix/analysis/internal/compare"
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/estimate"
 	"felix/internal/plan/casekey"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -92,7 +91,7 @@ func isTime(r compare.Row) bool { return r.Metric.Info().Kind == runrecord.Laten
 func rowNames(rows []compare.Row) (own []string, shared string) {
 	var names []casekey.Key
 	for _, r := range rows {
-		own, names = append(own, r.Cell), append(names, casekey.ParseKey(r.Cell))
+		own, names = append(own, r.Case), append(names, casekey.ParseKey(r.Case))
 	}
 	if len(phrase.Distinct(own)) == 1 {
 		return own, ""
@@ -150,7 +149,7 @@ func casesWithoutTrials(c *compare.Comparison) (missing []string) {
 // forestRowOf converts one ratio of c.
 func forestRowOf(r *compare.Row, c *compare.Comparison) chart.ForestRow {
 	sampleSize := r.Pairs
-	if r.Design == estimate.Sessions {
+	if r.BetweenSessions() {
 		sampleSize = min(r.Base.Figure.N, r.Head.Figure.N)
 	}
 	change := r.Change()

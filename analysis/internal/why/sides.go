@@ -90,11 +90,9 @@ func OfSides(resultsDir string, base, head compare.Side, say load.Say) (*explain
 		return gate.Explain(base.Session, armOf(base), armOf(head), say)
 	}
 
-	compared, err := compare.Sessions(base, head)
+	compared, err := input.Compare(resultsDir, base, head, say)
 	if err != nil { // two different cases have an explanation, but no comparison
 		compared = &compare.Comparison{}
-	} else {
-		input.AddLaterPairs(compared, resultsDir, say)
 	}
 	var cases []explain.Trials
 	for _, match := range compare.Match(base, head) {

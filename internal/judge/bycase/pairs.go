@@ -4,34 +4,34 @@ import (
 	"maps"
 	"slices"
 
-	"felix/internal/judge/estimate"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 )
 
 // DesignOf says how the trials of two cases have run.
-func DesignOf(base, head *MeasuredCase) estimate.Design {
+func DesignOf(base, head *MeasuredCase) compare.Design {
 	switch {
 	case min(base.N, head.N) > 0 && len(CommonSessions(base, head)) == 0:
-		return estimate.Sessions
+		return compare.Sessions
 	case base.Arm != head.Arm:
-		return estimate.Pairs
+		return compare.Pairs
 	}
-	return estimate.Rounds
+	return compare.Rounds
 }
 
-// Compare returns the ratio, the 95 % interval and the finding of a metric in two cases. If they are of different sessions, it
-// allows for the variance between sessions, but not yet for the machine.
-func Compare(base, head *MeasuredCase, metric runrecord.Metric) (c estimate.Comparison) {
-	if design := DesignOf(base, head); design == estimate.Sessions {
-		c = estimate.OfSessions(base.Values(metric), head.Values(metric), estimate.SessionSDOfTime)
+// SampleOf returns what two cases have measured of a metric. If they are of different sessions, it allows for the variance between
+// sessions, but not yet for the machine.
+func SampleOf(base, head *MeasuredCase, metric runrecord.Metric) (s compare.Sample) {
+	if design := DesignOf(base, head); design == compare.Sessions {
+		s = compare.OfSessions(base.Values(metric), head.Values(metric), compare.SessionSDOfTime)
 	} else {
 		pairs := PairsOf(base, head, metric)
-		c = pairs.Compare(design)
+		s = pairs.Sample(design)
 	}
-	c.Unit, c.HigherIsBetter = metric.Unit(), metric.HigherIsBetter()
-	return c
+	s.Unit, s.HigherIsBetter = metric.Unit(), metric.HigherIsBetter()
+	return s
 }
 
 // PairsOf pairs the trials of two cases by their numbers.

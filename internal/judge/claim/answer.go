@@ -3,6 +3,7 @@ package claim
 import (
 	"math"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/workload"
@@ -19,7 +20,7 @@ const (
 	margin = 0.10
 	// maxErrorRate limits the probability of a wrong answer, however often Judge is called. It applies both
 	// to a difference when the true ratio is inside the range and to Same when it is outside.
-	maxErrorRate = 0.05
+	maxErrorRate = compare.Alpha
 )
 
 // Judge says how the ratio of a new measurement stands against c.Range: it is the Same inside, and Better or Worse outside. It gives

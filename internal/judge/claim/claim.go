@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
 	"felix/internal/plan/workload"
@@ -50,7 +50,7 @@ type Claim struct {
 	Session    string           `json:"session"` // directory of the trial records, relative to the claim's directory
 }
 
-// Levels are the arguments of estimate.Comparison.Sequential.
+// Levels are a sequential compare.Level, as a claim stores it.
 type Levels struct {
 	Within  float64 `json:"within"`
 	Differs float64 `json:"differs"`
@@ -154,20 +154,18 @@ func (c *Claim) computeMedian() {
 }
 
 // comparison returns what the values of a claim with a base give, if those of base are multiplied by scale.
-func (c *Claim) comparison(scale float64) estimate.Comparison {
+func (c *Claim) comparison(scale float64) compare.Cell {
 	var pairs pairing.Values
 	for i, head := range c.Head.Values {
 		pairs.Add(pairing.Value{Figure: scale * c.Base.Values[i]}, pairing.Value{Figure: head})
 	}
-	e := pairs.Estimate()
-	if e.HigherIsBetter = c.Metric.HigherIsBetter(); c.Sequential != nil {
-		return e.Sequential(c.Sequential.Within, c.Sequential.Differs)
-	}
-	return e
+	s, levels := pairs.Sample(compare.Pairs), optional.OrZero(c.Sequential)
+	s.HigherIsBetter = c.Metric.HigherIsBetter()
+	return s.At(compare.Level{Within: levels.Within, Risk: levels.Differs})
 }
 
 // store sets the figures of a claim with a base.
-func (c *Claim) store(e estimate.Comparison) {
+func (c *Claim) store(e compare.Cell) {
 	c.Base.Median, c.Head.Median, c.Ratio, c.Interval = e.Base, e.Head, optional.Number(e.Ratio), nil
 	if e.Enough {
 		c.Interval = []float64{e.Low, e.High}
@@ -187,12 +185,11 @@ func (c *Claim) Change() contrast.Change {
 
 // UseTest gives a claim with a base the interval of the test that its session has made of the same figure. If the claim has other
 // values than the test, as of trials that share a server process, it takes only the levels.
-func (c *Claim) UseTest(tested estimate.Comparison) {
-	within, differs, sequential := tested.Levels()
-	if !sequential || !tested.Enough {
+func (c *Claim) UseTest(tested compare.Cell) {
+	if tested.Level.Within == 0 || !tested.Enough {
 		return
 	}
-	c.Sequential = &Levels{within, differs}
+	c.Sequential = &Levels{tested.Level.Within, tested.Level.Risk}
 	e := c.comparison(1)
 	if e.Pairs == tested.Pairs && nearlyEqual(e.Ratio, tested.Ratio) {
 		e.Low, e.High = min(e.Low, tested.Low), max(e.High, tested.High)

@@ -19,7 +19,7 @@ func found(t *testing.T) func(string) (*claim.Claim, error) {
 	p50 := claimed(t, []*runrecord.Record{trial(single, "1", 1, 1234.5)}, nil, claim.Choice{})
 	return func(name string) (*claim.Claim, error) {
 		switch name {
-		case "rate": // 0.900 [0.895, 0.904] n=12, 162.9 / 182.0 MB/s
+		case "rate": // 0.900 [0.893, 0.909] n=12, 162.9 / 182.0 MB/s
 			return rate, nil
 		case "p50": // 1234.5 us
 			return p50, nil
@@ -45,7 +45,7 @@ func TestPage(t *testing.T) {
 	find := found(t)
 	for _, tt := range []struct{ text, want string }{
 		// quoted
-		{"It delivers 0.90 [0.90, 0.904] n=12<!-- claim rate --> of it.", ""},
+		{"It delivers 0.90 [0.89, 0.909] n=12<!-- claim rate --> of it.", ""},
 		{"At 4 KiB x 64: 90 %<!-- claim rate --> of the relay, 10 % less<!-- claim rate -->.", ""},
 		{"At 4 KiB (that is 163 MB/s against\n182 MB/s<!-- claim rate -->) it is slow.", ""},
 		{"In 1.23 ms<!-- claim p50 -->, or 1,235 us<!-- claim p50 -->.", ""},

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"felix/internal/judge/bycase"
-	"felix/internal/judge/estimate"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/stat"
 )
 
@@ -18,7 +18,7 @@ const minDependence = 1.1
 type Dependence struct {
 	Factor string
 	Levels [2]string
-	Ratios [2]estimate.Comparison // the effect at each of the Levels
+	Ratios [2]compare.Cell // the effect at each of the Levels
 
 	p float64
 }
@@ -37,10 +37,12 @@ func dependenceAcross(s step, logsOf map[*bycase.MeasuredCase][]float64, risk fl
 		n := min(len(logsOf[m.base]), len(logsOf[m.head]))
 		from, to = append(from, logsOf[m.base][:n]...), append(to, logsOf[m.head][:n]...)
 	}
-	ratio := func(logs []float64) estimate.Comparison { return estimate.OfPairs(estimate.Rounds, logs).AtRisk(risk) }
+	ratio := func(logs []float64) compare.Cell {
+		return compare.OfPairs(compare.Rounds, logs).At(compare.Level{Risk: risk})
+	}
 	return Dependence{
-		Factor: s.factor, Levels: [2]string{s.from, s.to}, Ratios: [2]estimate.Comparison{ratio(from), ratio(to)},
-		p: stat.MannWhitney(to, from).TwoSided,
+		Factor: s.factor, Levels: [2]string{s.from, s.to}, Ratios: [2]compare.Cell{ratio(from), ratio(to)},
+		p: compare.OfValues(from, to).TwoSided,
 	}
 }
 
@@ -64,7 +66,7 @@ func (fs Figures) keepClearDependences() {
 		e.DependsOn = nil
 		for _, d := range candidates {
 			named := slices.ContainsFunc(e.DependsOn, func(kept Dependence) bool { return kept.Factor == d.Factor })
-			if !named && d.p <= alpha && d.Size() >= math.Log(minDependence) {
+			if !named && d.p <= compare.Alpha && d.Size() >= math.Log(minDependence) {
 				e.DependsOn = append(e.DependsOn, d)
 			}
 		}

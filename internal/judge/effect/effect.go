@@ -9,15 +9,11 @@ import (
 	"slices"
 
 	"felix/internal/judge/bycase"
-	"felix/internal/judge/estimate"
-	"felix/internal/judge/stat"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/unvaried"
 	"felix/internal/plan/casekey"
 	"felix/internal/record/runrecord"
 )
-
-// alpha bounds the chance that a session names any dependence that is not there.
-const alpha = 1 - stat.Confidence
 
 // Figures holds the effects of a session, for each kind of case.
 type Figures []Figure
@@ -35,7 +31,7 @@ type Figure struct {
 // Effect is what happens to a figure when one factor goes from its reference level to another.
 type Effect struct {
 	Factor, From, To string
-	estimate.Comparison
+	compare.Cell
 	Cases     int                  // at each of the two levels
 	Unequal   bool                 // the delivery guarantee changes too
 	Unvaried  unvaried.Differences // what else changes with the factor
@@ -103,7 +99,7 @@ func (r *Rounds) figure(f *family) Figure {
 // effect pools the pairs of a step. The effect is not known with fewer than two pairs, which give not even a range.
 func (r *Rounds) effect(f *family, s step) (e Effect, known bool) {
 	judged := r.step(f, s.factor, s.from, s.to)
-	e = Effect{Factor: s.factor, From: s.from, To: s.to, Comparison: judged.Pooled, Cases: judged.Cases}
+	e = Effect{Factor: s.factor, From: s.from, To: s.to, Cell: judged.Pooled, Cases: judged.Cases}
 	if e.Pairs < 2 {
 		return e, false
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"felix/internal/judge/bycase"
-	"felix/internal/judge/estimate"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/unvaried"
 	"felix/internal/plan/casekey"
 	"felix/internal/record/runrecord"
@@ -117,7 +117,7 @@ func (f *family) listedSteps() (steps []step) {
 
 func matchesOf(groups []*bycase.Siblings, from, to string) (matches []match) {
 	for _, g := range groups {
-		if base, head := g.Cases[from], g.Cases[to]; base != nil && head != nil && bycase.DesignOf(base, head) == estimate.Rounds {
+		if base, head := g.Cases[from], g.Cases[to]; base != nil && head != nil && bycase.DesignOf(base, head) == compare.Rounds {
 			matches = append(matches, match{base, head})
 		}
 	}

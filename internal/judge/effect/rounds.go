@@ -4,21 +4,13 @@ import (
 	"slices"
 
 	"felix/internal/judge/bycase"
-	"felix/internal/judge/estimate"
-)
-
-// The risk of a ratio between main figures follows from the session, so that it has one interval wherever it is shown.
-const (
-	// RiskOfEffects is shared by all effects of a session (Bonferroni).
-	RiskOfEffects = 0.032
-	// RiskOfCases is shared by the single cases of an effect that pools several.
-	RiskOfCases = 0.002
+	"felix/internal/judge/compare"
 )
 
 // Rounds judges the ratios between the main figures of the cases of a session.
 type Rounds struct {
 	families []*family
-	effects  int // that share RiskOfEffects
+	effects  int // that share compare.RiskOfEffects
 	unpooled int // cases that are in no family
 	steps    map[stepKey]*Step
 }
@@ -44,28 +36,24 @@ func RoundsOf(all []bycase.MeasuredCase, names bycase.Names) *Rounds {
 }
 
 // risk returns that of one effect.
-func (r *Rounds) risk() float64 { return RiskOfEffects / float64(r.effects) }
+func (r *Rounds) risk() float64 { return compare.RiskOfEffects / float64(r.effects) }
 
 // Step is the change of a factor from one level to another, in all cases of one kind that have pairs at both.
 type Step struct {
-	Pooled estimate.Comparison
+	Pooled compare.Cell
 	Cases  int // at each of the two levels
 
 	matches  []match
 	caseRisk float64 // of the ratio of one match
 }
 
-// Between returns the ratio, the interval and the finding of the main figure of two cases that differ in the factor.
-func (r *Rounds) Between(factor string, base, head *bycase.MeasuredCase) estimate.Comparison {
-	return bycase.Compare(base, head, base.Main.Metric).AtRisk(r.RiskBetween(factor, base, head))
-}
-
-// RiskBetween returns the risk at which Between judges.
-func (r *Rounds) RiskBetween(factor string, base, head *bycase.MeasuredCase) float64 {
+// Between returns the cell of the main figure of two cases that differ in the factor.
+func (r *Rounds) Between(factor string, base, head *bycase.MeasuredCase) compare.Cell {
+	risk := r.risk() / float64(max(1, r.unpooled-1))
 	if s := r.StepOf(factor, base, head); s != nil {
-		return s.caseRisk
+		risk = s.caseRisk
 	}
-	return r.risk() / float64(max(1, r.unpooled-1))
+	return bycase.SampleOf(base, head, base.Main.Metric).At(compare.Level{Risk: risk})
 }
 
 // StepOf returns the step that two cases are a part of, or nil if no effect would pool them.
@@ -86,19 +74,19 @@ func (r *Rounds) step(f *family, factor, from, to string) *Step {
 	if s := r.steps[key]; s != nil {
 		return s
 	}
-	s := &Step{Pooled: estimate.Unknown(estimate.Rounds), caseRisk: r.risk()}
+	s := &Step{Pooled: compare.Unknown(compare.Rounds), caseRisk: r.risk()}
 	groups, _ := f.names.Siblings(f.cases, factor)
-	var cases []estimate.Comparison
+	var cases []compare.Sample
 	for _, m := range matchesOf(groups, from, to) {
-		if c := bycase.Compare(m.base, m.head, f.metric); c.Pairs > 0 {
+		if c := bycase.SampleOf(m.base, m.head, f.metric); c.Pairs > 0 {
 			s.matches, cases = append(s.matches, m), append(cases, c)
 		}
 	}
 	if s.Cases = len(cases); s.Cases > 0 {
-		s.Pooled = estimate.Pool(cases).AtRisk(r.risk())
+		s.Pooled = compare.Pooled(cases).At(compare.Level{Risk: r.risk()})
 	}
 	if s.Cases > 1 {
-		s.caseRisk = RiskOfCases / float64(s.Cases)
+		s.caseRisk = compare.RiskOfCases / float64(s.Cases)
 	}
 	r.steps[key] = s
 	return s

@@ -7,6 +7,7 @@ import (
 
 	"gonum.org/v1/gonum/floats"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 )
@@ -17,8 +18,6 @@ const (
 	// shareMargin is the part of a share, or of its rest if that is smaller, by which head may exceed it. It is wide, because
 	// what an overloaded server sheds is a small difference between two large rates.
 	shareMargin = 0.2
-	// suspectLevel is the significance level from which a higher share forbids a pass.
-	suspectLevel = 0.02
 
 	// A trial of head is stark if its share is over starkFactor times that of any trial of base. A single one forbids a pass if
 	// the share is at least starkShare.
@@ -115,12 +114,12 @@ func weighShares(base, head []float64, level float64, tests int) Weight {
 	for i, share := range base {
 		tolerated[i] = Tolerated(share)
 	}
-	p := stat.MannWhitney(head, tolerated).Greater * float64(tests)
+	p := compare.OfValues(tolerated, head).Greater * float64(tests)
 	stark := starkFactor * slices.Max(base)
 	switch {
 	case p <= level, slices.Min(head) > stark && chanceOfOneSide(len(head), len(base)) <= level:
 		return Guilty
-	case p <= suspectLevel, slices.Max(head) > stark && slices.Max(head) >= starkShare:
+	case p <= compare.RiskOfShares, slices.Max(head) > stark && slices.Max(head) >= starkShare:
 		return Suspect
 	}
 	return Clear

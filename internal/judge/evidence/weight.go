@@ -1,6 +1,7 @@
 package evidence
 
 import (
+	"felix/internal/judge/compare"
 	"felix/internal/judge/stat"
 	"felix/internal/small/enum"
 )
@@ -95,7 +96,7 @@ func (c *Count) add(sides Case, matches func(Trial) bool) {
 // Proportions or Percentages, Psychometrika 12 (1947).
 func (c *Count) headHasMore(level float64) bool {
 	if c.HeadOf > 0 && c.BaseOf > 0 {
-		return stat.FisherExact(c.Head, c.HeadOf, c.Base, c.BaseOf) <= level
+		return compare.PMoreOften(c.Head, c.HeadOf, c.Base, c.BaseOf) <= level
 	}
 	return c.OnlyHead > c.OnlyBase && stat.BinomialCDF(c.OnlyBase, c.OnlyHead+c.OnlyBase, 0.5) <= level
 }

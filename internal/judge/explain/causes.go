@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"felix/internal/judge/causes"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/contrast"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
@@ -44,8 +45,8 @@ func (c *Case) findCauses(t *Trials, numCases int) {
 
 // explainEffect finds the places behind a significant effect.
 func (c *Case) explainEffect(effect *Effect, stages, counters []Change) {
-	setFindings(stages, alphaDetail)
-	setFindings(counters, alphaDetail)
+	setFindings(stages, compare.RiskOfDetails)
+	setFindings(counters, compare.RiskOfDetails)
 	c.Where = c.likelyPlaces(effect, c.candidates(stages, counters))
 	if c.Throughput {
 		trials := optional.OrZero(c.Trials)
@@ -58,13 +59,13 @@ func (c *Case) explainEffect(effect *Effect, stages, counters []Change) {
 func (c *Case) searchBelowNoise(effect *Effect, stages, counters []Change, numCases int) {
 	// The more cases there are, the more places differ by chance, so the test is stricter here.
 	candidates := c.candidates(stages, counters)
-	setFindings(candidates, alphaPlace/float64(numCases))
+	setFindings(candidates, compare.RiskOfLonePlace/float64(numCases))
 	c.Where = c.likelyPlaces(effect, candidates)
 	if len(c.Where) == 0 {
 		return
 	}
-	setFindings(stages, alphaDetail)
-	setFindings(counters, alphaDetail)
+	setFindings(stages, compare.RiskOfDetails)
+	setFindings(counters, compare.RiskOfDetails)
 	c.listRest(slices.Concat(stages, counters))
 }
 
@@ -265,7 +266,7 @@ func (t *Trials) compareStages(percentile runrecord.Metric, minDelta float64) []
 			slower:   ifHigher,
 			minDelta: minDelta,
 		}
-		change := compare(q, s)
+		change := changeOf(q, s)
 		change.Percentile = percentile
 		if !useP99 { // Little's law
 			change.addedBatches = math.Abs(float64(change.Delta)) / 1e6 * batchesPerSec
@@ -336,7 +337,7 @@ func (t *Trials) compareCounters(wanted func(*quantity) bool) []Change {
 	for _, q := range order {
 		s := t.values(func(r *runrecord.Record) float64 { return optional.OrNaN(values[q][r]) })
 		if s.n() > 0 {
-			out = append(out, compare(q, s))
+			out = append(out, changeOf(q, s))
 		}
 	}
 	return out

@@ -6,8 +6,8 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/estimate"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
@@ -26,8 +26,8 @@ type Change struct {
 	Unit string `json:"unit"`
 	N    int    `json:"n"` // number of pairs of trials, or the size of the smaller side if unpaired
 
-	// Comparison has the medians of both sides as Base and Head. It has no interval if the trials are too few.
-	estimate.Comparison `json:"-"`
+	// Cell has the medians of both sides as Base and Head. It has no interval if the trials are too few.
+	compare.Cell `json:"-"`
 
 	// Delta estimates head - base, with its 95 % interval. It says how large a part of a sum is, and decides no finding.
 	Delta     Number `json:"delta"`
@@ -42,6 +42,7 @@ type Change struct {
 	Needed int  `json:"-"` // the N that an interval needs, if there is none; 0 if that is unknown
 
 	quantity quantity
+	sample   compare.Sample
 	orders   float64 // see the function
 	raised   bool    // the ratio is that of values that were raised above 0
 	// signalToNoise is the difference divided by its uncertainty. It ranks the changes: a quantity
@@ -70,9 +71,10 @@ func (c *Change) asJSON() changeJSON {
 // MarshalJSON adds the medians, the ratio, its interval and the finding to the fields.
 func (c Change) MarshalJSON() ([]byte, error) { return json.Marshal(c.asJSON()) }
 
-// compare estimates the change of q. It is not significant until the caller passes the changes of all quantities to setFindings.
-func compare(q quantity, s *sample) Change {
-	c := Change{Name: q.name, At: q.at, Unit: q.unit, N: s.n(), Comparison: s.comparison(q), quantity: q, Apart: s.ofSessions}
+// changeOf estimates the change of q. It is not significant until the caller passes the changes of all quantities to setFindings.
+func changeOf(q quantity, s *sample) Change {
+	c := Change{Name: q.name, At: q.at, Unit: q.unit, N: s.n(), sample: s.ratio(q), quantity: q, Apart: s.ofSessions}
+	c.Cell = c.sample.Alone()
 	c.Significant, c.raised, c.orders = false, c.AsMeasured, orders(s.paired, len(s.base), len(s.head))
 
 	const minHalfWidth = 1e-4 // a count that is equal in every trial has an interval of width 0
@@ -83,7 +85,7 @@ func compare(q quantity, s *sample) Change {
 		c.needs(c.fewestValues(1 - stat.Confidence))
 	}
 
-	delta, iv := s.shift()
+	delta, iv := compare.Difference(s.base, s.head, s.paired)
 	if c.Apart && c.Enough { // their ratio is that of the medians too
 		delta = c.Head - c.Base
 	}
@@ -96,7 +98,7 @@ func compare(q quantity, s *sample) Change {
 func setFindings(all []Change, risk float64) {
 	ps := make([]float64, len(all))
 	for i := range all {
-		if ps[i] = all[i].AtRisk(risk).P(); !all[i].Apart {
+		if ps[i] = all[i].at(risk).PValue; !all[i].Apart {
 			ps[i] = max(ps[i], 2/all[i].orders)
 		}
 	}
@@ -105,11 +107,17 @@ func setFindings(all []Change, risk float64) {
 		case c.IsWithin(c.Margin):
 		case c.orders < 2/share && !c.Apart:
 			c.needs(c.fewestValues(share))
-		default:
-			c.Comparison = c.AtRisk(share)
+		case c.Enough:
+			c.Cell = c.at(share)
 			c.Significant = c.Significant && math.Abs(float64(c.Delta)) >= c.quantity.minDelta
 		}
 	}
+}
+
+func (c *Change) at(risk float64) compare.Cell {
+	s := c.sample
+	s.Change, s.Enough = c.Change, c.Enough
+	return s.At(compare.Level{Risk: risk})
 }
 
 // At a small risk, an interval from few trials holds only if they are normally distributed. So the trials must be so many that
@@ -132,7 +140,7 @@ func (c *Change) fewestValues(risk float64) (n int) {
 	if c.Apart {
 		return stat.FewestTrials
 	}
-	for orders(c.Design == estimate.Pairs, n, n) < 2/risk {
+	for orders(c.Design == compare.Pairs, n, n) < 2/risk {
 		n++
 	}
 	return n
@@ -166,9 +174,9 @@ type sample struct {
 // n returns the number of pairs, or the number of values on the smaller side.
 func (s *sample) n() int { return min(len(s.base), len(s.head)) }
 
-// comparison returns the ratio of the sides, with a 95 % interval and the margin of q. If a value is not positive, all are raised
+// ratio returns the ratio of the sides, with the margin of q. If a value is not positive, all are raised
 // by the least difference that matters, which gives them a ratio.
-func (s *sample) comparison(q quantity) estimate.Comparison {
+func (s *sample) ratio(q quantity) compare.Sample {
 	all, floor := slices.Concat(s.base, s.head), 0.0
 	if s.n() > 0 && slices.Min(all) <= 0 {
 		floor = cmp.Or(q.minDelta, SameWithin*(slices.Max(all)-slices.Min(all)), 1) - slices.Min(all)
@@ -178,37 +186,22 @@ func (s *sample) comparison(q quantity) estimate.Comparison {
 	}
 	base, head := all[:len(s.base)], all[len(s.base):]
 
-	var c estimate.Comparison
+	var c compare.Sample
 	if s.paired {
 		logs := make([]float64, len(base))
 		for i := range logs {
 			logs[i] = math.Log(head[i] / base[i])
 		}
-		c = estimate.OfPairs(estimate.Pairs, logs)
+		c = compare.OfPairs(compare.Pairs, logs)
 	} else {
-		c = estimate.OfSessions(base, head, q.sessionSD())
+		c = compare.OfSessions(base, head, q.sessionSD())
 		if !s.ofSessions { // the slow and the fast trials of one session
-			c.Allowance, c.Enough = estimate.Allowance{}, orders(false, len(base), len(head)) >= 2/(1-stat.Confidence) && s.n() > 1
+			c.Allowance, c.Enough = compare.Allowance{}, orders(false, len(base), len(head)) >= 2/(1-stat.Confidence) && s.n() > 1
 		} else if q.isWakingStage() {
-			c.Allowance.Slack = math.Log(estimate.SlowWakeups)
+			c.Allowance.Slack = math.Log(compare.SlowWakeups)
 		}
-		c = c.AtRisk(1 - stat.Confidence)
 	}
 	c.Base, c.Head, c.AsMeasured = stat.Median(s.base), stat.Median(s.head), floor > 0
 	c.HigherIsBetter, c.Margin = q.slower == ifLower, max(SameWithin, q.minDelta/(c.Base+floor))
 	return c
-}
-
-// shift returns the Hodges-Lehmann estimate of head - base. Unless the values are enough for its interval, that is their range.
-func (s *sample) shift() (delta float64, interval stat.Interval) {
-	if !s.paired {
-		delta, interval, _ = stat.Shift(s.base, s.head, stat.Confidence)
-		return delta, interval
-	}
-	differences := make([]float64, s.n())
-	for i := range differences {
-		differences[i] = s.head[i] - s.base[i]
-	}
-	delta, interval, _ = stat.HodgesLehmann(differences, stat.Confidence)
-	return delta, interval
 }

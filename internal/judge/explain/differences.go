@@ -1,8 +1,10 @@
 package explain
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,6 +24,15 @@ type Difference struct {
 	Name string `json:"name"`
 	Base string `json:"base"` // value on the base side; "" if unset or unknown
 	Head string `json:"head"` // value on the head side; "" if unset or unknown
+
+	trait
+}
+
+// trait sets a setting apart that is more than a name with a value.
+type trait struct {
+	ofSocket bool   // the kernel has granted it, so it has no default
+	offload  string // "GSO" or "GRO"
+	isOff    bool   // head has no such offload
 }
 
 // The values of Difference.Kind.
@@ -53,8 +64,12 @@ func (t *Trials) differences() []Difference {
 	}
 	var out []Difference
 	for _, kind := range factKinds {
-		for _, name := range slices.Sorted(slices.Values(casekey.Differing(casekey.KeyOf(base[kind]), casekey.KeyOf(head[kind])))) {
-			out = append(out, Difference{Kind: kind, Name: name, Base: base[kind][name], Head: head[kind][name]})
+		names := slices.AppendSeq(slices.Collect(maps.Keys(base[kind])), maps.Keys(head[kind]))
+		slices.Sort(names)
+		for _, name := range slices.Compact(names) {
+			if b, h := base[kind][name], head[kind][name]; b.text != h.text {
+				out = append(out, Difference{Kind: kind, Name: name, Base: b.text, Head: h.text, trait: cmp.Or(h, b).trait})
+			}
 		}
 	}
 	return out
@@ -67,15 +82,11 @@ var offloads = []string{"gso", "gro"}
 // only one side knows, and the buffers of sockets.
 func (c *Case) ChangedSettings() (clauses []string) {
 	for _, d := range c.SetupDifferences {
-		_, ofSocket, isOfSocket := strings.Cut(d.Name, socketInfix)
-		offload := strings.TrimPrefix(d.Name, "transport.")
 		switch {
 		case d.Kind != settingFact || d.Base == "" || d.Head == "":
-		case isOfSocket && slices.Contains(offloads, ofSocket):
-			clauses = append(clauses, strings.ToUpper(ofSocket)+" is "+phrase.Either(d.Head == "true", "on", "off"))
-		case slices.Contains(offloads, offload) && d.Head == "off":
-			clauses = append(clauses, strings.ToUpper(offload)+" is off")
-		case !isOfSocket && !slices.Contains(offloads, offload):
+		case d.offload != "" && (d.ofSocket || d.isOff):
+			clauses = append(clauses, d.offload+" is "+phrase.Either(d.isOff, "off", "on"))
+		case d.offload == "" && !d.ofSocket:
 			clauses = append(clauses, d.Name+" is "+d.Head)
 		}
 	}
@@ -104,8 +115,13 @@ func (t *Trials) unequalPromises(base, head string) string {
 	return runrecord.PromiseDifference(t.Base[0].PromiseAs(base), t.Head[0].PromiseAs(head))
 }
 
-// facts holds the formatted value of each known fact, by kind and name, such as "machine" and "kernel".
-type facts map[string]map[string]string
+// facts holds each known fact, by kind and name, such as "machine" and "kernel".
+type facts map[string]map[string]fact
+
+type fact struct {
+	text string // the value
+	trait
+}
 
 // factsOf extracts the setup of a trial from its record.
 func factsOf(r *runrecord.Record) facts {
@@ -141,21 +157,25 @@ var ignoredSettings = []string{
 
 func (f facts) addSettings(component string, settings map[string]runrecord.Setting) {
 	for name, s := range settings {
+		var t trait
+		if component == "transport" && slices.Contains(offloads, name) {
+			t = trait{offload: strings.ToUpper(name), isOff: s.Value == "off"}
+		}
 		if !slices.Contains(ignoredSettings, name) {
-			f.set(settingFact, component+"."+name, s.Value)
+			f.setWith(settingFact, component+"."+name, s.Value, t)
 		}
 	}
 }
 
-// socketInfix is part of the name of every fact about a socket.
-const socketInfix = " socket: "
-
 func (f facts) addSocket(s *runrecord.Socket) {
-	prefix := s.Role + socketInfix
-	f.set(settingFact, prefix+"granted send buffer", optional.Any(s.SendBufferBytes))
-	f.set(settingFact, prefix+"granted receive buffer", optional.Any(s.RecvBufferBytes))
-	f.set(settingFact, prefix+"gso", optional.Any(s.GSO))
-	f.set(settingFact, prefix+"gro", optional.Any(s.GRO))
+	set := func(name string, value any, t trait) {
+		t.ofSocket = true
+		f.setWith(settingFact, s.Role+" socket: "+name, value, t)
+	}
+	set("granted send buffer", optional.Any(s.SendBufferBytes), trait{})
+	set("granted receive buffer", optional.Any(s.RecvBufferBytes), trait{})
+	set("gso", optional.Any(s.GSO), trait{offload: "GSO", isOff: !optional.OrZero(s.GSO)})
+	set("gro", optional.Any(s.GRO), trait{offload: "GRO", isOff: !optional.OrZero(s.GRO)})
 }
 
 func (f facts) addBuild(b *runrecord.Build) {
@@ -188,7 +208,9 @@ func (f facts) addHost(h *runrecord.Host) {
 }
 
 // set records a fact, unless value is nil or formats as "".
-func (f facts) set(kind, name string, value any) {
+func (f facts) set(kind, name string, value any) { f.setWith(kind, name, value, trait{}) }
+
+func (f facts) setWith(kind, name string, value any, t trait) {
 	var text string
 	switch v := value.(type) {
 	case nil:
@@ -199,6 +221,6 @@ func (f facts) set(kind, name string, value any) {
 		text = fmt.Sprint(v)
 	}
 	if text != "" {
-		f[kind][name] = text
+		f[kind][name] = fact{text, t}
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
@@ -57,8 +57,8 @@ func (t *Trials) effects() (out []Effect) {
 		if m.HigherIsBetter() {
 			q.slower = ifLower
 		}
-		e := Effect{Metric: m, Change: compare(q, s)}
-		e.AsMeasured, e.least = e.AsMeasured || e.OfSoak(), leastSize(e.Comparison.Change)
+		e := Effect{Metric: m, Change: changeOf(q, s)}
+		e.AsMeasured, e.least = e.AsMeasured || e.OfSoak(), leastSize(e.Cell.Change)
 		out = append(out, e)
 	}
 	return out
@@ -76,7 +76,7 @@ func setEffectFindings(cases []Case) {
 			changes = append(changes, cases[i].Effects[k].Change)
 		}
 	}
-	setFindings(changes, alphaEffect)
+	setFindings(changes, compare.RiskOfResults)
 	for i := range cases {
 		for k := range cases[i].Effects {
 			e := &cases[i].Effects[k]
@@ -93,7 +93,7 @@ func (e *Effect) acceptEarlierTests(t *Trials) {
 	if i := slices.IndexFunc(t.Judged, func(r verdict.MetricResult) bool { return r.Metric == e.Metric }); i >= 0 {
 		e.acceptGate(&t.Judged[i], knownWorse)
 	} else if r, judged := t.Sessions.result(e.Metric); judged {
-		e.adopt(estimate.Comparison{Change: r, Design: e.Design})
+		e.adopt(compare.Cell{Change: r, Design: e.Design})
 		e.Established, e.least = r.Significant, leastSize(r)
 	} else if knownWorse && !e.Significant { // a test with another interval has shown it, such as that of a ranking
 		e.Significant, e.Low, e.High = true, math.NaN(), math.NaN()
@@ -108,7 +108,7 @@ func (e *Effect) acceptGate(r *verdict.MetricResult, knownWorse bool) {
 	if confirmed && !r.Significant && e.N > r.Pairs {
 		e.ConfirmedBy = e.N
 	}
-	e.adopt(r.Comparison)
+	e.adopt(r.Cell)
 	e.N, e.Established = r.Pairs, knownWorse || confirmed
 	e.Gated, e.proved, e.failed = true, r.ExceedsMargin(), r.Outcome == verdict.Fail
 	if e.proved {
@@ -116,8 +116,8 @@ func (e *Effect) acceptGate(r *verdict.MetricResult, knownWorse bool) {
 	}
 }
 
-func (e *Effect) adopt(c estimate.Comparison) {
-	e.Comparison, e.raised, e.Needed = c, false, 0
+func (e *Effect) adopt(c compare.Cell) {
+	e.Cell, e.raised, e.Needed = c, false, 0
 	e.Delta, e.DeltaLow, e.DeltaHigh = Number(c.Head-c.Base), Number(math.NaN()), Number(math.NaN())
 }
 

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/estimate"
 	"felix/internal/judge/explain"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
@@ -25,7 +25,7 @@ func TestFurtherPairsKeepTheIntervalOfTheGate(t *testing.T) {
 		trials := pairs(20, func() *runrecord.Record { return m.latency(nil) },
 			func() *runrecord.Record { return m.latency(map[string]float64{"broker ingress": 200}) })
 		gated := contrast.Change{Base: 170e3, Head: 170e3 * tt.ratio, Unit: "ns", Ratio: tt.ratio, Low: 0.8, High: 2}
-		trials.Judged = []verdict.MetricResult{{Metric: runrecord.P50, Comparison: estimate.Comparison{Change: gated, Pairs: 7}}}
+		trials.Judged = []verdict.MetricResult{{Metric: runrecord.P50, Cell: compare.Cell{Change: gated, Pairs: 7}}}
 		x := explain.Explain("base", "head", []explain.Trials{trials})
 		if e := x.Cases[0].Effects[0]; e.JSON() != gated.JSON() || e.N != 7 || e.Established != tt.established {
 			t.Errorf("ratio %v: the effect is %+v, n=%d, established %t", tt.ratio, e.JSON(), e.N, e.Established)

@@ -15,13 +15,6 @@ import (
 // Schema is the format version of the JSON document.
 const Schema = "felix.explain/2"
 
-// Significance levels: for each question, the probability that identical sides appear to differ.
-const (
-	alphaEffect = 0.005 // does any result differ?
-	alphaPlace  = 0.005 // does any place differ, although no result does?
-	alphaDetail = 0.05  // what else differs, once a result or a place does?
-)
-
 // Explanation says what changed between two sides.
 type Explanation struct {
 	Schema string `json:"schema"`

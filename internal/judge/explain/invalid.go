@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"felix/internal/judge/causes"
-	"felix/internal/judge/stat"
+	"felix/internal/judge/compare"
 	"felix/internal/plan/runsize"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
@@ -43,7 +43,7 @@ type Step struct {
 // chance, unless t.OnlyHeadInvalid says that an earlier test has ruled that out.
 func (t *Trials) invalid() *Invalid {
 	invalidTrials, p := t.worseSide()
-	significant := p <= alphaEffect
+	significant := p <= compare.RiskOfResults
 	if !significant && !t.OnlyHeadInvalid {
 		return nil
 	}
@@ -68,8 +68,8 @@ func (t *Trials) invalid() *Invalid {
 // of the difference. Either side could be worse, so the one-sided p-value is doubled.
 func (t *Trials) worseSide() (invalidTrials []*runrecord.Record, p float64) {
 	numBase, numHead := len(t.BaseInvalid), len(t.HeadInvalid)
-	pHeadWorse := stat.FisherExact(numHead, t.HeadEnded, numBase, t.BaseEnded)
-	pBaseWorse := stat.FisherExact(numBase, t.BaseEnded, numHead, t.HeadEnded)
+	pHeadWorse := compare.PMoreOften(numHead, t.HeadEnded, numBase, t.BaseEnded)
+	pBaseWorse := compare.PMoreOften(numBase, t.BaseEnded, numHead, t.HeadEnded)
 	if pBaseWorse < pHeadWorse {
 		return t.BaseInvalid, min(1, 2*pBaseWorse)
 	}

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"math"
 
-	"felix/internal/judge/estimate"
+	"felix/internal/judge/compare"
 	"felix/internal/plan/crowded"
 	"felix/internal/record/runrecord"
 )
@@ -35,10 +35,10 @@ type Need struct {
 	Needed *bool `json:"needed"`
 
 	// What is left without the ingredient.
-	Metric     runrecord.Metric    `json:"metric,omitempty"` // the one that has regressed most; "" if head has faults instead
-	Left       estimate.Comparison `json:"-"`                // of Metric; the few pairs give no interval
-	Pairs      int                 `json:"pairs"`            // that are valid on both sides
-	HeadFaults int                 `json:"head_faults"`      // further pairs, in which only head had a fault
+	Metric     runrecord.Metric `json:"metric,omitempty"` // the one that has regressed most; "" if head has faults instead
+	Left       compare.Cell     `json:"-"`                // of Metric; the few pairs give no interval
+	Pairs      int              `json:"pairs"`            // that are valid on both sides
+	HeadFaults int              `json:"head_faults"`      // further pairs, in which only head had a fault
 
 	Name, Label string `json:"-"` // of the ingredient and the metric
 }
@@ -72,7 +72,7 @@ func (t *Trials) needs() (needs []Need) {
 		return nil
 	}
 	for _, a := range t.Ablations {
-		n := Need{Ingredient: a.Without.ID, Name: a.Without.Name, Metric: worst, Left: estimate.Unknown(estimate.Pairs),
+		n := Need{Ingredient: a.Without.ID, Name: a.Without.Name, Metric: worst, Left: compare.Unknown(compare.Pairs),
 			Pairs: len(a.base), HeadFaults: a.headFaults}
 		switch {
 		case a.headFaults > 0:
@@ -81,8 +81,8 @@ func (t *Trials) needs() (needs []Need) {
 		case worst == "":
 			n.Needed = new(true)
 		default:
-			if n.Left = ofPairs(worst, a.base, a.head); n.Left.Pairs > 0 {
-				n.Label, n.Needed = t.Case.Label(worst), new(n.Left.Centre()/full < 0.5)
+			if left := ofPairs(worst, a.base, a.head); left.Pairs > 0 {
+				n.Left, n.Label, n.Needed = left.Alone(), t.Case.Label(worst), new(left.Centre()/full < 0.5)
 			}
 		}
 		needs = append(needs, n)
@@ -91,12 +91,12 @@ func (t *Trials) needs() (needs []Need) {
 }
 
 // ofPairs compares the pairs that have the metric.
-func ofPairs(m runrecord.Metric, base, head []*runrecord.Record) estimate.Comparison {
+func ofPairs(m runrecord.Metric, base, head []*runrecord.Record) compare.Sample {
 	var logs []float64
 	for i := range base {
 		if b, h := m.Value(base[i]), m.Value(head[i]); b > 0 && h > 0 {
 			logs = append(logs, math.Log(h/b))
 		}
 	}
-	return estimate.OfPairs(estimate.Pairs, logs)
+	return compare.OfPairs(compare.Pairs, logs)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"felix/internal/judge/causes"
+	"felix/internal/judge/compare"
 	"felix/internal/machine/cputime"
 	"felix/internal/machine/waitfor"
 	"felix/internal/record/runrecord"
@@ -45,10 +46,10 @@ func (d *divider) rise(valueOf func(*runrecord.Record) float64) float64 {
 	if s.n() == 0 {
 		return 0
 	}
-	if e := s.comparison(quantity{at: wholeMachine, kind: Work}); s.ofSessions && e.Enough && !e.Significant {
+	if e := s.ratio(quantity{at: wholeMachine, kind: Work}).Alone(); s.ofSessions && e.Enough && !e.Significant {
 		return 0
 	}
-	if shift, interval := s.shift(); d.sign*interval.Low > 0 && d.sign*interval.High > 0 {
+	if shift, interval := compare.Difference(s.base, s.head, s.paired); d.sign*interval.Low > 0 && d.sign*interval.High > 0 {
 		return d.sign * shift
 	}
 	return 0

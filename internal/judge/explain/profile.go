@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/stat"
 	"felix/internal/machine/cputime"
 	"felix/internal/record/runrecord"
@@ -203,7 +204,7 @@ func significantFunctions(functions []Function) []Function {
 	}
 	var significant []Function
 	for i, p := range stat.Holm(uncorrected) {
-		if p <= alphaDetail {
+		if p <= compare.RiskOfDetails {
 			f := functions[i]
 			f.P = Number(p)
 			significant = append(significant, f)

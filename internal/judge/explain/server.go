@@ -87,7 +87,7 @@ func (t *Trials) serverCounters(counters []Change) []Change {
 		return counters
 	}
 	q := quantity{name: cpuTime, at: ServerProcess, unit: "us a delivery", kind: Work, slower: ifHigher}
-	return slices.Insert(counters, 0, compare(q, s))
+	return slices.Insert(counters, 0, changeOf(q, s))
 }
 
 // serverMicrosPerDelivery returns the CPU time of the server, or NaN if it is unknown.

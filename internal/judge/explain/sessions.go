@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/estimate"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
@@ -89,13 +89,13 @@ func byRatio(a, b Change) int { return cmp.Compare(b.Size(), a.Size()) }
 func (q *quantity) sessionSD() float64 {
 	switch {
 	case q.at == "": // a result
-		return estimate.SessionSDOfTime
+		return compare.SessionSDOfTime
 	case q.name == mtu:
-		return estimate.SessionSDOfCount
+		return compare.SessionSDOfCount
 	case q.kind == Work || q.kind == Packing || q.kind == Writing:
 		return sessionSDOfCounter
 	}
-	return estimate.SessionSDOfUnsteady
+	return compare.SessionSDOfUnsteady
 }
 
 // allowForMachine leaves a stage only the change that goes beyond that of the typical stage. A slower machine stretches them all.
@@ -103,13 +103,13 @@ func allowForMachine(stages []Change) {
 	var changes []float64
 	for i := range stages {
 		if e := &stages[i]; e.Apart && e.Enough {
-			changes = append(changes, e.Centre())
+			changes = append(changes, e.sample.Centre())
 		}
 	}
 	typical := stat.Median(changes)
 	for i := range stages {
-		if e := &stages[i]; e.Apart && e.Enough && e.Centre()*typical > 0 {
-			e.Allowance.Slack += math.Abs(typical)
+		if e := &stages[i]; e.Apart && e.Enough && e.sample.Centre()*typical > 0 {
+			e.sample.Allowance.Slack += math.Abs(typical)
 		}
 	}
 }
@@ -133,8 +133,8 @@ func (c *Case) explainSessions(effect *Effect, stages, counters, places []Change
 	if effect.Established {
 		c.explainEffect(effect, stages, counters)
 	} else {
-		setFindings(stages, alphaDetail)
-		setFindings(counters, alphaDetail)
+		setFindings(stages, compare.RiskOfDetails)
+		setFindings(counters, compare.RiskOfDetails)
 	}
 	for _, place := range places {
 		if !slices.ContainsFunc(c.Where, place.SamePlace) {

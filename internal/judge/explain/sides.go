@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"felix/internal/judge/bycase"
 	"felix/internal/plan/workload"
@@ -44,7 +43,7 @@ func (d *Difference) String() string {
 	switch {
 	case d.isSystem():
 		absent = workload.SystemFelix.String()
-	case d.Kind == caseFact, d.Kind == settingFact && !strings.Contains(d.Name, socketInfix):
+	case d.Kind == caseFact, d.Kind == settingFact && !d.ofSocket:
 		absent = bycase.DefaultLevel // the key of a case omits the parameters that have their default value
 	}
 	return fmt.Sprintf("%s %s: %s -> %s", d.Kind, d.Name, cmp.Or(d.Base, absent), cmp.Or(d.Head, absent))

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/estimate"
 	"felix/internal/judge/explain"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
@@ -38,7 +38,7 @@ func TestAFailureOfTheSoakIsNotContradicted(t *testing.T) {
 		trials.KnownWorse = []runrecord.Metric{tt.metric}
 		trials.Judged = []verdict.MetricResult{{
 			Metric: tt.metric, Outcome: verdict.Fail, Denominator: tt.head / 4,
-			Comparison: estimate.Comparison{Change: contrast.Change{Head: tt.head, Ratio: 5, Unit: tt.metric.UnitForPeople(), AsMeasured: true, Significant: true}},
+			Cell: compare.Cell{Change: contrast.Change{Head: tt.head, Ratio: 5, Unit: tt.metric.UnitForPeople(), AsMeasured: true, Significant: true}},
 		}}
 		got := text(t, explain.Explain("base", "head", []explain.Trials{trials}))
 		for _, want := range tt.want {

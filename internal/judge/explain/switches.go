@@ -24,7 +24,7 @@ func (t *Trials) switches(onlyServer bool) (all []Switches) {
 			}
 			of := func(name string, count func(*runrecord.Process) *int64) Change {
 				q := quantity{name: name, at: p.Name, unit: "a delivery"}
-				return compare(q, t.values(runrecord.PerDelivery(p.Name, count)))
+				return changeOf(q, t.values(runrecord.PerDelivery(p.Name, count)))
 			}
 			all = append(all, Switches{
 				Process:     p.Name,

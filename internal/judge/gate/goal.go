@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"felix/internal/judge/estimate"
+	"felix/internal/judge/compare"
 	"felix/internal/small/quantity"
 )
 
@@ -53,16 +53,16 @@ func (g Goal) String() string {
 }
 
 // reach returns the longer side of the interval, in multiples of the goal. It is NaN without an interval.
-func (g Goal) reach(e estimate.Comparison) float64 {
+func (g Goal) reach(e compare.Cell) float64 {
 	return math.Log(max(e.High/e.Ratio, e.Ratio/e.Low)) / math.Log1p(float64(g))
 }
 
 // IsMet reports whether the ratio is known closely enough.
-func (g Goal) IsMet(e estimate.Comparison) bool { return e.Pairs >= FewestGoalPairs && g.reach(e) <= 1 }
+func (g Goal) IsMet(e compare.Cell) bool { return e.Pairs >= FewestGoalPairs && g.reach(e) <= 1 }
 
 // MorePairs estimates how many pairs are still to be run, after so many have given e. Those are more than e.Pairs if some were
 // dropped or shared a server. It returns 0 only if the goal is met or given up.
-func (g Goal) MorePairs(e estimate.Comparison, run int) int {
+func (g Goal) MorePairs(e compare.Cell, run int) int {
 	hopeless := e.Pairs == 0 && run >= FewestGoalPairs
 	if g.IsMet(e) || hopeless || run >= MaxGoalPairs {
 		return 0

@@ -7,11 +7,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/estimate"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/stat"
-	"felix/internal/judge/verdict"
 	"felix/internal/testkit/racetest"
 )
 
@@ -33,7 +32,7 @@ func TestMorePairs(t *testing.T) {
 		{"out of reach", 0.5, 2, 10, 10, 490},
 		{"given up", 0.5, 2, 500, 500, 0},
 	} {
-		got := goal.MorePairs(estimate.Comparison{Change: contrast.Within(1, tt.low, tt.high), Pairs: tt.n}, tt.run)
+		got := goal.MorePairs(compare.Cell{Change: contrast.Within(1, tt.low, tt.high), Pairs: tt.n}, tt.run)
 		if diff := cmp.Diff(tt.want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", tt.why, diff)
 		}
@@ -41,8 +40,8 @@ func TestMorePairs(t *testing.T) {
 }
 
 // sequential returns the interval that the main figure has in a gate of one case.
-func sequential(changes []float64) estimate.Comparison {
-	return estimate.OfPairs(estimate.Pairs, changes).Sequential(verdict.DefaultAlpha, verdict.DefaultAlpha/4)
+func sequential(changes []float64) compare.Cell {
+	return compare.OfPairs(compare.Pairs, changes).At(compare.OneCase(1).SequentialLevel(compare.Main, 0))
 }
 
 // The interval at which the rule stops has the true ratio in at least 93 % of sessions.
@@ -63,7 +62,7 @@ func TestCoverage(t *testing.T) {
 		covered, pairs := 0, []float64{}
 		for range tt.sessions {
 			var changes []float64
-			var e estimate.Comparison
+			var e compare.Cell
 			for goal.MorePairs(e, len(changes)) > 0 {
 				base, head := trial(), trial()
 				changes = append(changes, math.Log(truth)+head-base)

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"felix/internal/judge/estimate"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
@@ -43,10 +43,10 @@ func (x *Experiment) withAmounts(t TwoArms, spec verdict.Spec, cases []pairing.P
 			continue
 		}
 		r := x.amountOf(c, &ended)
-		if t.Within.Cases = append(t.Within.Cases, r); !x.Within.IsMet(r.Comparison) {
+		if t.Within.Cases = append(t.Within.Cases, r); !x.Within.IsMet(r.Cell) {
 			t.Within.Unmet++
 		}
-		if more := x.Within.MorePairs(r.Comparison, len(c.Complete())); more > 0 {
+		if more := x.Within.MorePairs(r.Cell, len(c.Complete())); more > 0 {
 			rest.Cases, rest.Pairs, rest.Time = append(rest.Cases, c.Name), rest.Pairs+more, rest.Time+time.Duration(more)*c.PairTime()
 		}
 	}
@@ -97,5 +97,5 @@ func (x *Experiment) amountOf(c *pairing.PairedCase, v *verdict.Verdict) verdict
 	if r := verdict.Find(v.Figures(), c.Name, m); r != nil {
 		return *r
 	}
-	return verdict.MetricResult{Case: c.Name, Metric: m, Comparison: estimate.Unknown(estimate.Pairs)}
+	return verdict.MetricResult{Case: c.Name, Metric: m, Cell: compare.Unknown(compare.Pairs)}
 }

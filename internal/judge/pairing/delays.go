@@ -1,6 +1,7 @@
 package pairing
 
 import (
+	"felix/internal/judge/compare"
 	"felix/internal/judge/stat"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -17,7 +18,7 @@ type ClientDelays struct {
 //
 // One side alone must have the delays in most pairs, or a test of the typical pair would not see them, and would pass.
 func ClientDelaysIn(pairs []*Pair, m runrecord.Metric) ClientDelays {
-	const level = 0.05 // it raises no alarm: it only lets the usual test see the pairs
+	const level = compare.Alpha // it raises no alarm: it only lets the usual test see the pairs
 	base, head := ClientDelays{Side: Base}, ClientDelays{Side: Head}
 	for _, p := range pairs {
 		switch inBase, inHead := m.Obscured(p.Base) != nil, m.Obscured(p.Head) != nil; {

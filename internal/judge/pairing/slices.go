@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 )
@@ -19,9 +20,6 @@ const (
 	// maxSliceShift is the shift that the proof must exclude. It is also how much one side may gain, since its long slice
 	// follows a short warm-up. A smaller one could not be excluded in 12 pairs whose long slices differ by 10 %.
 	maxSliceShift = 0.15
-
-	proofLevel  = 0.05
-	unfairLevel = 0.005 // small, because it is tested after each pair
 )
 
 // SliceEvidence holds what two sides have gained from their slices in each pair, as the log of the rate in short slices over
@@ -60,14 +58,14 @@ func HasLongSlice(r *runrecord.Record) bool {
 // Unfair says how the slices are significantly unfair to the sides with the given names, or returns "".
 func (e *SliceEvidence) Unfair(base, head string) string {
 	above := func(logs []float64, limit float64) bool {
-		return stat.SignedRank(logs, math.Log1p(limit)).Greater <= unfairLevel
+		return compare.OfDifferences(logs, math.Log1p(limit)).Greater <= compare.RiskOfUnfairSlices
 	}
 	name, gains := head, e.head
 	switch {
 	case len(e.shifts) == 0:
 		return ""
 	case above(e.head, maxSliceShift), above(e.shifts, sliceTolerance):
-	case above(e.base, maxSliceShift), stat.SignedRank(e.shifts, -math.Log1p(sliceTolerance)).Less <= unfairLevel:
+	case above(e.base, maxSliceShift), compare.OfDifferences(e.shifts, -math.Log1p(sliceTolerance)).Less <= compare.RiskOfUnfairSlices:
 		name, gains = base, e.base
 	default:
 		return ""
@@ -85,7 +83,7 @@ func (e *SliceEvidence) Suspect() bool { return 2*e.suspects >= len(e.shifts) }
 func (e *SliceEvidence) proven() bool {
 	limit := math.Log1p(maxSliceShift)
 	excludes := func(shifts []float64) bool {
-		return max(stat.SignedRank(shifts, limit).Less, stat.SignedRank(shifts, -limit).Greater) <= proofLevel
+		return max(compare.OfDifferences(shifts, limit).Less, compare.OfDifferences(shifts, -limit).Greater) <= compare.Alpha
 	}
 	return excludes(e.shifts) || len(e.busyShifts) > 0 && excludes(e.busyShifts) && math.Abs(stat.Median(e.shifts)) < limit
 }
@@ -116,9 +114,9 @@ func WithFairRates(all []Pair, valid []*Pair) (fair []*Pair) {
 	return fair
 }
 
-// SustainedByBusyTime returns the changes of a sustained rate as the CPU time per second tells them: the rate in short slices, times
+// SustainedByBusyTime returns the sample of a sustained rate as the CPU time per second tells it: the rate in short slices, times
 // how busy the path stays without rests. It returns nil for another metric, or if a pair in slices lacks that figure.
-func SustainedByBusyTime(valid []*Pair, m runrecord.Metric) []float64 {
+func SustainedByBusyTime(valid []*Pair, m runrecord.Metric) *compare.Sample {
 	if m.Plain() == m {
 		return nil
 	}
@@ -131,7 +129,7 @@ func SustainedByBusyTime(valid []*Pair, m runrecord.Metric) []float64 {
 	if values.Inverted = true; values.Lost > 0 {
 		return nil
 	}
-	return values.Changes()
+	return new(values.Sample(compare.Pairs))
 }
 
 // TwoSpeeds finds a server that settles at one of two speeds in each start, which keeps its case open for many pairs. It returns

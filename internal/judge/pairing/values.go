@@ -3,7 +3,7 @@ package pairing
 import (
 	"math"
 
-	"felix/internal/judge/estimate"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
@@ -94,18 +94,15 @@ func (v *Values) Changes() []float64 {
 	return logs
 }
 
-// Estimate compares the sides as the arms of an A/B session.
-func (v *Values) Estimate() estimate.Comparison { return v.Compare(estimate.Pairs) }
-
-// Compare returns the comparison of the sides, with their medians.
-func (v *Values) Compare(d estimate.Design) estimate.Comparison {
-	c := estimate.OfPairs(d, v.Changes())
-	if v.Inverted {
-		c = c.Swapped()
+// Sample returns the pairs, which have run in the design d, with the medians of the sides.
+func (v *Values) Sample(d compare.Design) compare.Sample {
+	s := compare.OfPairs(d, v.Changes())
+	if s.HigherIsBetter = v.Inverted; v.Inverted {
+		s = s.Swapped()
 	}
 	base, head := v.Sides(stat.Median)
-	c.Base, c.Head = stat.Median(base), stat.Median(head)
-	return c
+	s.Base, s.Head = stat.Median(base), stat.Median(head)
+	return s
 }
 
 // Losses counts the pairs that give a test nothing, because a trial is not valid or lacks the figure.

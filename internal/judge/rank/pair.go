@@ -7,8 +7,8 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
@@ -20,7 +20,7 @@ type Pair struct {
 	First  string `json:"first"`
 	Second string `json:"second"`
 
-	estimate.Comparison `json:"-"`
+	compare.Cell `json:"-"`
 
 	// P is the p-value of "the second is worse by more than the margin", corrected for all pairs. A ranking by capacity has none.
 	P verdict.Number `json:"p"`
@@ -82,17 +82,18 @@ func (r *Ranking) PairsWithin(rank int) []Pair {
 	return slices.DeleteFunc(slices.Clone(r.Pairs), func(p Pair) bool { return r.Servers[p.first].Rank != rank || r.Servers[p.second].Rank != rank })
 }
 
-// Between returns the comparison of two servers in the rounds that both have run, if they are Ranked by those.
-func (r *Ranking) Between(base, head string) (c estimate.Comparison, ok bool) {
+// Between returns the cell of two servers in the rounds that both have run, or nil unless they are Ranked by those.
+func (r *Ranking) Between(base, head string) *compare.Cell {
 	for _, p := range r.Pairs {
 		switch {
+		case p.Pairs == 0:
 		case p.First == base && p.Second == head:
-			c = p.Comparison
+			return &p.Cell
 		case p.First == head && p.Second == base:
-			c = p.Swapped()
+			return new(p.Swapped())
 		}
 	}
-	return c, c.Pairs > 0
+	return nil
 }
 
 // Margin returns the margins of the main metric.
@@ -130,17 +131,16 @@ func (r *Ranking) comparePairs() {
 	for i := range r.Pairs {
 		p := &r.Pairs[i]
 		first, second := samples[p.first], samples[p.second]
-		c := estimate.OfPairs(estimate.Pairs, differences(second, first, worst, worst))
-		if c.HigherIsBetter = r.Metric.HigherIsBetter(); c.HigherIsBetter {
-			c = c.Swapped()
+		s := compare.OfPairs(compare.Pairs, differences(second, first, worst, worst))
+		if s.HigherIsBetter, s.Margin = r.Metric.HigherIsBetter(), r.Margin().Pass; s.HigherIsBetter {
+			s = s.Swapped()
 		}
 		apart, level := corrected[2*i] <= r.Spec.Alpha, r.Spec.Alpha/float64(r.Tests())
 		if apart && raw[2*i] > 0 { // Holm's method has demanded less of it
 			level = r.Spec.Alpha * raw[2*i] / corrected[2*i]
 		}
-		c = c.Sequential(r.Spec.Alpha, level)
-		p.Comparison, p.P = c, verdict.Number(corrected[2*i])
-		p.Margin, p.Significant = r.Margin().Pass, apart || c.Significant && !r.Servers[p.second].Main.Obscured
+		p.Cell, p.P = s.At(compare.Level{Within: r.Spec.Alpha, Risk: level}), verdict.Number(corrected[2*i])
+		p.Significant = apart || p.Significant && !r.Servers[p.second].Main.Obscured
 		r.decide(p, first, second)
 	}
 }
@@ -168,7 +168,7 @@ func (r *Ranking) decide(p *Pair, first, second sample) {
 // roundsNeeded estimates the even number of rounds that tell two servers apart if their gaps go on as they have begun. It is 0
 // if the gaps hint at no difference beyond the margin, or at one that even a gate would give up on.
 func (r *Ranking) roundsNeeded(gaps []float64) int {
-	e := estimate.OfPairs(estimate.Pairs, gaps)
+	e := compare.OfPairs(compare.Pairs, gaps).Alone()
 	beyond := math.Log(e.Ratio) - math.Log1p(r.Margin().Fail)
 	likely := stat.LikelyPairs(beyond, stat.StandardDeviation(gaps), r.Spec.Alpha/float64(r.Tests()))
 	if e.Low <= 1 || likely > verdict.DefaultMaxPairs {
@@ -234,17 +234,17 @@ func differences(a, b sample, boundOfA, boundOfB int) (ds []float64) {
 
 // pWorse returns the p-value of "a is worse than b by more than the margin". It is valid after any round.
 func pWorse(a, b sample, margin float64) float64 {
-	return stat.NewSequence(differences(a, b, best, worst)).FarAbove(margin)
+	return compare.OfPairs(compare.Pairs, differences(a, b, best, worst)).PWorse(margin)
 }
 
 // pWithin returns the p-value of "a is worse than b by less than the margin, or better".
 func pWithin(a, b sample, margin float64) float64 {
-	return stat.NewSequence(differences(a, b, worst, best)).Below(margin)
+	return compare.OfPairs(compare.Pairs, differences(a, b, worst, best)).PNotWorse(margin)
 }
 
 // bestP returns the least that pWorse can be after so many rounds, if a is that far beyond the margin in each.
 func bestP(rounds int, distance float64) float64 {
-	return stat.NewSequence(slices.Repeat([]float64{distance}, rounds)).FarAbove(0)
+	return compare.OfPairs(compare.Pairs, slices.Repeat([]float64{distance}, rounds)).PWorse(0)
 }
 
 // valuesOf reads m from the rounds that both servers have. Every trial counts, as in figureOf.

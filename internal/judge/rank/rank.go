@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"felix/internal/judge/causes"
-	"felix/internal/judge/estimate"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/proviso"
@@ -66,7 +66,7 @@ type Server struct {
 	CPU    Figure `json:"cpu"`
 	Memory Figure `json:"memory"`
 
-	Ratio estimate.Comparison `json:"-"` // of Main to that of the first server, as in their Pair
+	Ratio compare.Cell `json:"-"` // of Main to that of the first server, as in their Pair
 
 	Threads string `json:"threads,omitempty"` // see unvaried.Side.ThreadsText
 
@@ -165,7 +165,7 @@ func Of(x *gate.Experiment, records []*runrecord.Record) *Ranking {
 }
 
 func newServer(arm *gate.Arm, records []*runrecord.Record) Server {
-	s := Server{Name: arm.Name, Arm: arm, Ratio: estimate.Unknown(estimate.Pairs)}
+	s := Server{Name: arm.Name, Arm: arm, Ratio: compare.Unknown(compare.Pairs)}
 	s.trials = where(records, func(t *runrecord.Record) bool { return t.Arm != nil && *t.Arm == arm.Name })
 	for _, t := range s.trials {
 		s.System, s.Promise = t.Case.System, cmp.Or(s.Promise, t.Promise)
@@ -198,7 +198,7 @@ func (r *Ranking) assignRanks() {
 	ranked := r.Ranked()
 	for _, p := range r.Pairs {
 		if p.first == 0 {
-			ranked[p.second].Ratio = p.Comparison
+			ranked[p.second].Ratio = p.Cell
 		}
 	}
 	if len(ranked) > 0 {

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"felix/internal/judge/estimate"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
 	"felix/internal/plan/grid"
@@ -104,26 +104,19 @@ func (s series) obstacle(retries int) (why string) {
 }
 
 // compare returns the sequential comparison of a metric. risk is that of a change which does not exist.
-func (s series) compare(m runrecord.Metric, risk float64) estimate.Comparison {
-	c := estimateOf(pairing.Judged(s, m), m)
-	if c.Pairs == 0 {
-		return c
-	}
-	return c.Sequential(riskOfRulingOut, risk)
+func (s series) compare(m runrecord.Metric, risk float64) compare.Cell {
+	return sampleOf(pairing.Judged(s, m), m).At(compare.Level{Within: compare.RiskOfRulingOut, Risk: risk})
 }
 
 // asMeasured returns the comparison of a number of pairs that was fixed beforehand.
-func (s series) asMeasured(m runrecord.Metric) estimate.Comparison {
-	return estimateOf(pairing.Read(s, m.Value), m)
+func (s series) asMeasured(m runrecord.Metric) compare.Cell {
+	return sampleOf(pairing.Read(s, m.Value), m).Alone()
 }
 
-func estimateOf(v pairing.Values, m runrecord.Metric) estimate.Comparison {
-	c := estimate.Unknown(estimate.Pairs)
-	if v.N() > 0 {
-		c = v.Estimate()
-	}
-	c.Unit, c.HigherIsBetter = m.Unit(), m.HigherIsBetter()
-	return c
+func sampleOf(v pairing.Values, m runrecord.Metric) compare.Sample {
+	s := v.Sample(compare.Pairs)
+	s.Unit, s.HigherIsBetter = m.Unit(), m.HigherIsBetter()
+	return s
 }
 
 func (s series) sides() (base, head []*runrecord.Record) {

@@ -10,8 +10,8 @@ import (
 	"slices"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/unvaried"
 	"felix/internal/plan/grid"
@@ -28,12 +28,6 @@ const (
 	sureGain = 1.05
 	// largeGain is an estimate that noise hardly gives, even in one pair.
 	largeGain = 2
-	// riskOfLever is that of any false lever in an investigation. The groups share it, and the halves of a group share its part.
-	//
-	// Source: Meinshausen, Hierarchical testing of variable importance, Biometrika 95 (2008).
-	riskOfLever = 0.05
-	// riskOfRulingOut holds for each comparison. It is half of 5 %, because a suspect can be ruled out in its group or alone.
-	riskOfRulingOut = 0.025
 )
 
 // Verdict is what the pairs say of a change. The order is that of the table.
@@ -52,11 +46,11 @@ type Row struct {
 	Head     workload.PlannedCase // the case with their changes, as it is measured
 	Verdict  Verdict
 
-	Against   estimate.Comparison // of the main figure
-	Tail      estimate.Comparison // of p99, if the main figure is a latency
+	Against   compare.Cell // of the main figure
+	Tail      compare.Cell // of p99, if the main figure is a latency
 	TailLever bool
 	// AtLength has the pairs of full length, if Against is of shortened ones.
-	AtLength estimate.Comparison
+	AtLength compare.Cell
 
 	Tried    int                  // pairs, with or without a figure
 	Obstacle string               // why its pairs were given up, or ""
@@ -144,7 +138,7 @@ func judge(g *grid.Grid, records []*runrecord.Record) *Investigation {
 		weights += weight(group)
 	}
 	for _, group := range groups {
-		risk := riskOfLever * weight(group) / weights
+		risk := compare.RiskOfLever * weight(group) / weights
 		if group = slices.DeleteFunc(group, func(s grid.Suspect) bool { return s.Counter != "" }); len(group) > 0 {
 			r.Rows = append(r.Rows, r.narrow(group, risk)...)
 		}
@@ -286,7 +280,7 @@ func (r *Investigation) compareAs(head workload.PlannedCase, suspects []grid.Sus
 }
 
 func (r *Investigation) rowOf(head workload.PlannedCase) Row {
-	pairs, unknown := r.trials.byHead[head.Key()], estimate.Unknown(estimate.Pairs)
+	pairs, unknown := r.trials.byHead[head.Key()], compare.Unknown(compare.Pairs)
 	return Row{
 		Head: head, Verdict: Open, Against: unknown, Tail: unknown,
 		Tried: len(pairs), Obstacle: pairs.obstacle(r.Grid.Investigation.Retries), pairs: pairs.usable(),
@@ -296,18 +290,18 @@ func (r *Investigation) rowOf(head workload.PlannedCase) Row {
 // HasTail reports whether the rows compare p99 too.
 func (r *Investigation) HasTail() bool { return r.trials.main == runrecord.P50 }
 
-func isLever(c estimate.Comparison) bool {
+func isLever(c compare.Cell) bool {
 	return c.Finding() == contrast.Better && (Gain(c) >= LeastGain || leastGain(c) >= sureGain)
 }
 
 // Gain returns by what ratio head is faster than base. It is NaN if that is unknown.
-func Gain(c estimate.Comparison) float64 { return gainOf(c, c.Ratio) }
+func Gain(c compare.Cell) float64 { return gainOf(c, c.Ratio) }
 
-func leastGain(c estimate.Comparison) float64 { return min(gainOf(c, c.Low), gainOf(c, c.High)) }
+func leastGain(c compare.Cell) float64 { return min(gainOf(c, c.Low), gainOf(c, c.High)) }
 
-func mostGain(c estimate.Comparison) float64 { return max(gainOf(c, c.Low), gainOf(c, c.High)) }
+func mostGain(c compare.Cell) float64 { return max(gainOf(c, c.Low), gainOf(c, c.High)) }
 
-func gainOf(c estimate.Comparison, ratio float64) float64 {
+func gainOf(c compare.Cell, ratio float64) float64 {
 	if c.HigherIsBetter {
 		return ratio
 	}
@@ -358,7 +352,7 @@ func (r *Investigation) addTogether() {
 	}
 	if i := slices.IndexFunc(r.judged, isSame); i >= 0 { // or the same pairs would have two intervals
 		r.Together = &r.judged[i]
-	} else if row, runs := r.compare(levers, riskOfRulingOut); runs {
+	} else if row, runs := r.compare(levers, compare.RiskOfRulingOut); runs {
 		r.Together = &row
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
@@ -68,7 +69,7 @@ func (s *Spec) slotEffect(e *examinedCase, m runrecord.Metric) MetricResult {
 		values.Add(pairing.Value{Figure: m.Judged(first)}, pairing.Value{Figure: m.Judged(second)})
 	}
 	r := values.untestedResult()
-	r.setComparison(r.Sequential(s.Alpha, s.Alpha/2))
+	r.Cell = r.finalSample().At(compare.Level{Within: s.Alpha, Risk: s.Alpha / 2})
 	return r
 }
 

@@ -3,6 +3,7 @@ package verdict
 import (
 	"slices"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/pairing"
 	"felix/internal/record/runrecord"
@@ -13,7 +14,7 @@ const sharePairs = 16
 
 // compareShares compares the anomalies that the guarantee allows.
 func compareShares(s *Spec, cases []evidence.Case) []evidence.Shares {
-	return evidence.CompareShares(cases, sharesOfAlpha*s.Alpha)
+	return evidence.CompareShares(cases, compare.SharesOfAlpha*s.Alpha)
 }
 
 // evidenceOf returns what all trials have found. The warm-up pair counts too.

@@ -6,7 +6,7 @@
 // sign chosen so that positive is worse. Package absolute judges trials that have no base. A Regression is what a
 // bisection looks for in other commits.
 //
-// The gate judges after every pair, with a test that is valid at any moment; see stat.Sequence. A metric fails once its typical
+// The gate judges after every pair, with a test that is valid at any moment; see package compare. A metric fails once its typical
 // change is shown to be above the fail margin (5 % by default), and passes once it is shown to be below the pass margin (10 %).
 // A case stops when all its metrics have passed, and the first regression ends the gate. scout.go has the rule for
 // the loads that are only looked at, until they look worse.

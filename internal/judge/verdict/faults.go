@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
@@ -179,7 +180,7 @@ func (fs Faults) Found() evidence.Found {
 	const kinds = 2 // of evidence that the exact test can blame head for: faults and outliers
 	var found evidence.Found
 	for _, f := range fs {
-		found.Level = faultsOfAlpha * cmp.Or(f.alpha, DefaultAlpha) / kinds
+		found.Level = compare.FaultsOfAlpha * cmp.Or(f.alpha, DefaultAlpha) / kinds
 		t := &found.Faults
 		switch {
 		case f.Shares != nil:

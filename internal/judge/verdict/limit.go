@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"felix/internal/judge/absolute"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/pairing"
-	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
 )
@@ -120,15 +120,15 @@ func testLimit(l *absolute.Limit, e *examinedCase, values *pairing.Values) Limit
 		}
 		return limitedValue(l)(r)
 	})
-	c, test := values.Estimate(), stat.NewSequence(tested.Changes())
-	pBeyond := test.FarAbove(0)
+	c, test := values.Sample(compare.Pairs).Alone(), tested.Sample(compare.Pairs)
+	pBeyond := test.PWorse(0)
 	if incomplete > 0 { // such a trial has no size
-		pBeyond = test.Above(0)
+		pBeyond = test.PNotBetter(0)
 	}
 	result := LimitResult{
 		Limit: *l, Case: e.paired.Name, Unit: l.Metric.Unit(), N: values.N(),
 		Head: Number(c.Ratio * l.Bound), Low: Number(c.Low * l.Bound), High: Number(c.High * l.Bound), Incomplete: incomplete,
-		PBeyond: unknown, PBeyondRaw: Number(pBeyond), PWithin: Number(test.Below(0)),
+		PBeyond: unknown, PBeyondRaw: Number(pBeyond), PWithin: Number(test.PNotWorse(0)),
 	}
 	if isOnGrowth(*l) {
 		result.asGrowth(e)

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"felix/internal/judge/absolute"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/evidence"
-	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 )
 
@@ -44,12 +44,12 @@ func limitedValue(l *absolute.Limit) func(*runrecord.Record) float64 {
 // asGrowth amends the result of a limit on growth. Head fails only by what its trials have proved, and passes only if they have ruled
 // out more than the bound.
 func (r *LimitResult) asGrowth(e *examinedCase) {
-	testOf := func(part func(*runrecord.Slope) float64) stat.Sequence {
+	testOf := func(part func(*runrecord.Slope) float64) compare.Sample {
 		values, _ := limitValues(&r.Limit, e, figureOf(&r.Limit, part))
-		return stat.NewSequence(values.Changes())
+		return values.Sample(compare.Pairs)
 	}
 	proved, possible := testOf(func(s *runrecord.Slope) float64 { return s.Least }), testOf(func(s *runrecord.Slope) float64 { return s.Most })
-	r.PBeyondRaw, r.PWithin = Number(proved.FarAbove(0)), Number(possible.Below(0))
+	r.PBeyondRaw, r.PWithin = Number(proved.PWorse(0)), Number(possible.PNotWorse(0))
 	bound := Number(r.Bound)
 	r.Head, r.Low, r.High = valueOfFigure(r.Head, bound), valueOfFigure(r.Low, bound), valueOfFigure(r.High, bound)
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/pairing"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
@@ -43,7 +44,7 @@ func (s *Spec) longCases() (n int) {
 
 // longLevel returns the significance level of each test of a long case.
 func (s *Spec) longLevel() float64 {
-	return longOfAlpha * s.Alpha / float64(s.longCases()*len(LongMetrics))
+	return compare.LongOfAlpha * s.Alpha / float64(s.longCases()*len(LongMetrics))
 }
 
 // addLong adds the results of the long cases. The p-values are scaled to the level of the other metrics.

@@ -6,9 +6,8 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/estimate"
-	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 )
 
@@ -18,7 +17,7 @@ type MetricResult struct {
 	Metric runrecord.Metric `json:"metric"`
 
 	// Its finding says whether head is better or worse by any amount, and Outcome what the margins make of that.
-	estimate.Comparison `json:"-"`
+	compare.Cell `json:"-"`
 
 	SD       Number `json:"sd"`                 // standard deviation of log(head/base) over the pairs
 	Reported bool   `json:"reported,omitempty"` // the servers of both sides have told the figure themselves
@@ -54,11 +53,11 @@ type MetricResult struct {
 	Unneeded bool    `json:"unneeded"`        // whether the metric would pass without its waiver
 	Outcome  Outcome `json:"outcome"`         // pass, fail or inconclusive; continue while measuring goes on
 
-	test       stat.Sequence  // of the changes
-	quieter    *stat.Sequence // of a quieter measure of them, if there is one; it decides a pass
-	looksWorse bool           // by the scouts' rule, if it is Scouted
-	pBetterRaw float64        // PBetter before the correction
-	pMore      Number         // the mirror image of PLess
+	sample     compare.Sample
+	quieter    *compare.Sample // of a quieter measure, if there is one; it decides a pass
+	looksWorse bool            // by the scouts' rule, if it is Scouted
+	pBetterRaw float64         // PBetter before the correction
+	pMore      Number          // the mirror image of PLess
 }
 
 type (
@@ -85,19 +84,27 @@ func (r *MetricResult) UnmarshalJSON(text []byte) error {
 	*r = MetricResult(j.metricFields)
 	r.Change, r.Pairs = contrast.Within(j.JSON.Ratio, j.JSON.Low, j.JSON.High), j.N
 	r.Base, r.Head, r.Significant = float64(j.BaseMedian), float64(j.HeadMedian), j.JSON.Finding.Differs()
-	if r.setComparison(r.Comparison); j.JSON.Finding == contrast.Same && r.Margin == 0 { // it had that of its Twin
+	r.Significant = r.Significant || r.ExceedsMargin()
+	if r.Change = r.withTerms(r.Change); j.JSON.Finding == contrast.Same && r.Margin == 0 { // it had that of its Twin
 		r.Margin = math.Inf(1)
 	}
 	return err
 }
 
-// setComparison gives c the terms of the metric. Only a margin that a pass has to prove says what counts as the same.
-func (r *MetricResult) setComparison(c estimate.Comparison) {
+// withTerms gives c the terms of the metric. Only a margin that a pass has to prove says what counts as the same.
+func (r *MetricResult) withTerms(c contrast.Change) contrast.Change {
 	c.Unit, c.HigherIsBetter, c.AsMeasured = r.Metric.UnitForPeople(), r.Metric.HigherIsBetter(), r.IsSoak()
-	if c.Significant = c.Significant || r.ExceedsMargin(); !r.Scouted && !r.Guard && !r.Waived {
+	if !r.Scouted && !r.Guard && !r.Waived {
 		c.Margin = r.PassMargin
 	}
-	r.Comparison = c
+	return c
+}
+
+// finalSample returns the sample with the terms that the tests have settled.
+func (r *MetricResult) finalSample() compare.Sample {
+	s := r.sample
+	s.Change = r.withTerms(r.Change)
+	return s
 }
 
 // ExceedsMargin reports whether the change, for better or worse, is shown to be larger than the fail margin.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
@@ -67,10 +68,9 @@ func (e *examinedCase) hasStints() bool {
 // so Spec.MaxDropped matters only if none is left, or if one side loses that many more than the other. The rest may then be the
 // trials in which that side was lucky.
 func (s *Spec) weigh(e *examinedCase, l pairing.Losses) (flaw, hopeless bool) {
-	const oneSidedLevel = 0.002                                                   // small, because it is tested after every pair
 	fewer, more := l.Lost-max(l.InBase, l.InHead), l.Lost-min(l.InBase, l.InHead) // the pairs that one side alone has lost
 	noneLeft, oneSided := l.Lost == l.Offered, s.exceedsMaxDropped(more-fewer, l.Offered)
-	hopeless = s.isExhausted(e) || noneLeft && s.hasWaitedFor(e) || oneSided && stat.BinomialCDF(fewer, fewer+more, 0.5) <= oneSidedLevel
+	hopeless = s.isExhausted(e) || noneLeft && s.hasWaitedFor(e) || oneSided && stat.BinomialCDF(fewer, fewer+more, 0.5) <= compare.RiskOfOneSidedDrops
 	return oneSided || noneLeft && s.exceedsMaxDropped(l.Lost, l.Offered), hopeless
 }
 

@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"felix/internal/judge/estimate"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
@@ -83,8 +83,8 @@ func (r *Regression) sideOfMetric(c *pairing.PairedCase, level float64) (side Si
 		figure = runrecord.PeakDataBytes
 	}
 	values := pairing.Judged(pairing.Valid(pairs), figure)
-	changes := values.Changes()
-	summary = fmt.Sprintf("%s %s, n=%d", r.Metric.Label(), values.Estimate().Words(), len(changes))
+	test := values.Sample(compare.Pairs)
+	summary = fmt.Sprintf("%s %s, n=%d", r.Metric.Label(), test.Words(), test.Pairs)
 	var slow pairing.SlowTrials
 	if pairing.SoakFloor(r.Metric) == 0 { // the pairs of a long case are too dear to wait for a slow mode
 		slow = slowTrialsOf(c)
@@ -94,13 +94,12 @@ func (r *Regression) sideOfMetric(c *pairing.PairedCase, level float64) (side Si
 	}
 
 	halfway := math.Log1p(r.Worse) / 2 // changes are on a logarithmic scale
-	test := stat.NewSequence(changes)
 	switch {
-	case test.FarAbove(halfway) <= level:
+	case test.PWorse(halfway) <= level:
 		return SideBad, summary
-	case test.FarBelow(halfway) <= level && !slow.HoldOpen():
+	case test.PBetter(-halfway) <= level && !slow.HoldOpen():
 		return SideGood, summary
-	case len(pairs) >= StepPairs && math.Log(estimate.OfPairs(estimate.Pairs, changes).Ratio) > halfway && test.FarAbove(0) <= level:
+	case len(pairs) >= StepPairs && test.Harm() > halfway && test.PWorse(0) <= level:
 		return SideBad, summary // a regression of every other trial has its pairs on both sides of halfway, but is surely not good
 	}
 	return SideUnknown, summary

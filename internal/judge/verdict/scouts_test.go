@@ -10,8 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/workload"
@@ -295,7 +295,7 @@ func TestProposedWaiversHoldOnAnotherMachine(t *testing.T) {
 	elsewhere := []string{"fanout=1 cpus=broker=2,pub=3", "fanout=10 cpus=broker=2,pub=3", "fanout=1 rate=2000 cpus=broker=2,pub=3"}
 	scouts := []verdict.ScoutLoad{{Name: "scout=tail", Case: elsewhere[2]}}
 	for failed, want := range map[string]string{plain: elsewhere[0], tail: elsewhere[2]} {
-		w := spec.WaiversFor([]verdict.MetricResult{{Case: failed, Metric: runrecord.P50, Comparison: estimate.Comparison{Change: contrast.By(1.4)}, Outcome: verdict.Fail}}, spec.Now)[0]
+		w := spec.WaiversFor([]verdict.MetricResult{{Case: failed, Metric: runrecord.P50, Cell: compare.Cell{Change: contrast.By(1.4)}, Outcome: verdict.Fail}}, spec.Now)[0]
 		for _, name := range elsewhere {
 			if got := w.Selects(name, scouts); got != (name == want) {
 				t.Errorf("the waiver at %q selects %q: %t", w.At, name, got)

@@ -1,10 +1,11 @@
 package verdict
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
-	"felix/internal/judge/estimate"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
@@ -112,15 +113,11 @@ func (s *Spec) testMetric(e *examinedCase, pv *pairedValues) MetricResult {
 	r := pv.untestedResult()
 	r.Reported = slices.ContainsFunc(e.validPairs, func(p *pairing.Pair) bool { return pv.metric.Reported(p.Base) && pv.metric.Reported(p.Head) })
 	r.WithoutFiles = e.leavesFilesOut(pv.metric)
-	changes, guard := pv.Changes(), !e.isScout && s.isGuard(pv.key, pv.metric.Plain())
+	guard := !e.isScout && s.isGuard(pv.key, pv.metric.Plain())
 	r.Watched = !slices.Contains(e.gated, pv.metric)
 	r.Scouted = r.Watched || e.scouted || s.Scouting && (guard || pv.metric != pv.metric.Plain())
-	r.test, r.Guard = stat.NewSequence(changes), guard && !r.Scouted
-	forPass := r.test
-	if quieter := pairing.SustainedByBusyTime(e.validPairs, pv.metric); quieter != nil {
-		forPass = stat.NewSequence(quieter)
-		r.quieter = &forPass
-	}
+	r.Guard, r.quieter = guard && !r.Scouted, pairing.SustainedByBusyTime(e.validPairs, pv.metric)
+	forPass := cmp.Or(r.quieter, &r.sample)
 	// A noise floor is the noise of one pair. It raises only the fail margin, and the less the more pairs there are.
 	margin, floor := s.marginOf(e, pv.metric), s.NoiseFloor.At(pv.caseName, pv.metric)
 	if r.Watched {
@@ -135,67 +132,60 @@ func (s *Spec) testMetric(e *examinedCase, pv *pairedValues) MetricResult {
 	}
 	test := func(margin Margin) {
 		r.FailMargin, r.PassMargin = margin.Fail, margin.Pass
-		r.PWorseRaw, r.PLess = Number(r.test.FarAbove(math.Log1p(margin.Fail))), Number(forPass.Below(math.Log1p(margin.Pass)))
+		r.PWorseRaw, r.PLess = Number(r.sample.PWorse(math.Log1p(margin.Fail))), Number(forPass.PNotWorse(math.Log1p(margin.Pass)))
 	}
 	test(Margin{Fail: max(margin.Fail, floor/math.Sqrt(float64(r.Pairs))), Pass: margin.Pass})
-	r.pBetterRaw, r.pMore = r.test.FarBelow(-math.Log1p(r.FailMargin)), Number(r.test.Above(-math.Log1p(r.PassMargin)))
+	r.pBetterRaw, r.pMore = r.sample.PBetter(math.Log1p(r.FailMargin)), Number(r.sample.PNotBetter(math.Log1p(r.PassMargin)))
 	if w := waiverOf(s, pv.caseName, pv.metric.Plain()); w != nil {
 		r.Unneeded = s.provesPass(r.PLess, r.Pairs, s.isExhausted(e)) && r.Harm() < math.Log1p(r.FailMargin)
 		if r.Waived = !r.Unneeded; r.Waived {
 			test(w.widen(margin))
 		}
 	}
-	r.looksWorse = r.Scouted && looksWorse(changes, r.FailMargin, r.PassMargin)
+	r.looksWorse = r.Scouted && looksWorse(pv.Changes(), r.FailMargin, r.PassMargin)
 	return r
 }
 
-// setIntervals gives every figure its interval and its finding. Both directions of all figures share Alpha, so that equal sides
-// are seldom called different. Half of it is for the main figures of the cases.
-//
-// A change beyond the fail margin keeps the level of the test that has shown it. It also raises the level of the others, as each
-// discovery does in the procedure of Benjamini and Hochberg: what is bounded is the share of findings that are false.
+// setIntervals gives every figure its cell in the table of the gate.
 func (j *judge) setIntervals() {
-	discoveries := 0
-	for i := range j.Metrics {
-		if j.Metrics[i].ExceedsMargin() {
-			discoveries++
+	var results []*MetricResult
+	var figures []compare.Figure
+	for _, list := range [][]MetricResult{j.Metrics, j.Shown, j.SideEffects} {
+		for i := range list {
+			results, figures = append(results, &list[i]), append(figures, j.figureOf(&list[i]))
 		}
 	}
-	levelAmong := func(figures int) float64 {
-		const halves, directions = 2, 2
-		return j.Alpha / float64(halves*directions*j.comparisons) * min(1, float64(1+discoveries)/float64(max(1, figures)))
-	}
-	figures := max(j.Tests, len(j.Metrics)) + len(j.Shown) + len(j.SideEffects)
-	for _, results := range [][]MetricResult{j.Metrics, j.Shown, j.SideEffects} {
-		for i := range results {
-			r, level := &results[i], levelAmong(figures-len(j.Modes))
-			if slices.ContainsFunc(j.Modes, func(m SlowModeResult) bool { return m.Case == r.Case && m.Metric == r.Metric }) {
-				level = levelAmong(len(j.Modes))
-			}
-			if r.Outcome == Fail {
-				level = j.levelOf(float64(r.PWorseRaw), r.PWorse)
-			} else if r.Improved {
-				level = j.levelOf(r.pBetterRaw, r.PBetter)
-			}
-			c := r.Sequential(j.Alpha, level)
-			if r.quieter != nil && c.Enough && !c.Significant {
-				c.Low = r.lowByQuieter(c, j.Alpha)
-			}
-			if reach := 1 + r.FailMargin; r.IsJudged() && !r.ExceedsMargin() { // whose test is stricter, and has not ruled the margin out
-				c.Low, c.High = min(c.Low, reach), max(c.High, 1/reach)
-			}
-			r.setComparison(c)
+	all := max(j.Tests, len(j.Metrics)) + len(j.Shown) + len(j.SideEffects)
+	planned := map[compare.Role]int{compare.Main: len(j.Modes), compare.Other: all - len(j.Modes)}
+	table := compare.Build(compare.Method{Risk: j.Alpha, Sequential: true, Tables: j.comparisons, Planned: planned}, figures)
+	for i, r := range results {
+		cell := table.Cells[i]
+		if twin := j.Twin(r); twin != nil && !r.IsJudged() { // which comes earlier
+			cell = twin.Cell
+			cell.Base, cell.Head, cell.Unit = r.Base, r.Head, r.Unit
 		}
+		r.Cell = cell
 	}
-	for i := range j.Shown {
-		r := &j.Shown[i]
-		if twin := j.Twin(r); twin != nil {
-			c := twin.Comparison
-			c.Base, c.Head = r.Base, r.Head
-			r.setComparison(c)
-			r.Margin = twin.Margin
-		}
+}
+
+// figureOf returns the sample of a result, with all that its tests have shown.
+func (j *judge) figureOf(r *MetricResult) compare.Figure {
+	f := compare.Figure{Sample: r.finalSample(), Role: compare.Other, Margins: compare.Margins{Quieter: r.quieter}}
+	if slices.ContainsFunc(j.Modes, func(m SlowModeResult) bool { return m.Case == r.Case && m.Metric == r.Metric }) {
+		f.Role = compare.Main
 	}
+	switch {
+	case r.Outcome == Fail:
+		f.Margins.ExceededAt = j.levelOf(float64(r.PWorseRaw), r.PWorse)
+	case r.Improved:
+		f.Margins.ExceededAt = j.levelOf(r.pBetterRaw, r.PBetter)
+	default:
+		f.Margins.Open = r.FailMargin
+	}
+	if r.Outcome == Pass {
+		f.Margins.Kept = RatioOf(r.Metric, r.PassMargin)
+	}
+	return f
 }
 
 // Twin returns the judged result of which m is the same change in another unit, as the two delivered rates are, or nil.
@@ -210,23 +200,10 @@ func (v *Verdict) Twin(m *MetricResult) *MetricResult {
 	return nil
 }
 
-// lowByQuieter returns the lower end of a rate whose pass is decided by a quieter measure. If the bound of that excludes the estimate,
-// the two disagree on the size of the change. Then the rate's own bound stands, or the margin that both have kept.
-func (r *MetricResult) lowByQuieter(own estimate.Comparison, alpha float64) float64 {
-	low, margin := math.Exp(-r.quieter.UpperBound(alpha)), RatioOf(r.Metric, r.PassMargin)
-	switch {
-	case low > 0 && low <= own.Ratio:
-		return min(1, low)
-	case r.Outcome == Pass && own.Ratio > margin:
-		return max(own.Low, margin)
-	}
-	return own.Low
-}
-
 // setMDE sets r.MDE. A regression fails half of the time if it exceeds the margin by as much as the estimate exceeds the lower bound.
 func (j *judge) setMDE(r *MetricResult) {
 	const errorsForPower = 0.84 // so many standard errors more, and it fails 80 % of the time
-	uncertainty := r.Harm() - r.test.LowerBound(j.strictestLevelOf(r))
+	uncertainty := r.Harm() - r.sample.LeastHarm(j.strictestLevelOf(r))
 	r.MDE = Number(math.Expm1(math.Log1p(r.FailMargin) + uncertainty + errorsForPower*float64(r.SD)/math.Sqrt(float64(r.Pairs))))
 }
 
@@ -242,10 +219,9 @@ func (j *judge) levelOf(raw float64, corrected Number) float64 {
 func (pv *pairedValues) untestedResult() MetricResult {
 	r := MetricResult{
 		Case: pv.caseName, Metric: pv.metric, SD: Number(stat.StandardDeviation(pv.Changes())),
-		MDE: unknown, PWorse: unknown, PWorseRaw: unknown, PBetter: unknown, PLess: unknown,
+		MDE: unknown, PWorse: unknown, PWorseRaw: unknown, PBetter: unknown, PLess: unknown, sample: pv.Sample(compare.Pairs),
 	}
-	c := pv.Estimate()
-	c.Low, c.High, c.Enough, c.Significant = math.NaN(), math.NaN(), false, false
-	r.setComparison(c)
+	r.Cell = r.sample.Estimate()
+	r.Change = r.withTerms(r.Change)
 	return r
 }

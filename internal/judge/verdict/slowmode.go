@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/pairing"
-	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 )
 
@@ -51,7 +51,7 @@ func (s *Spec) compareSlowTrials(e *examinedCase, cases int, ended bool) SlowMod
 		meaningful: metric.Info().Meaningful(&e.paired.Case),
 	}
 	if slow.N > 0 {
-		r.P = Number(stat.FisherExact(slow.Head, slow.N, slow.Base, slow.N))
+		r.P = Number(compare.PMoreOften(slow.Head, slow.N, slow.Base, slow.N))
 	}
 	r.Judged = slow.N >= minPairs && r.meaningful
 	chances := s.MaxPairs - minPairs + 1
@@ -59,7 +59,7 @@ func (s *Spec) compareSlowTrials(e *examinedCase, cases int, ended bool) SlowMod
 		chances = len(s.Looks) + min(s.Early, 1)
 	}
 	atStop := s.mayStop(len(e.pairs), ended)
-	r.Regression = r.Judged && atStop && float64(r.P)*float64(cases*chances) <= slowModesOfAlpha*s.Alpha
+	r.Regression = r.Judged && atStop && float64(r.P)*float64(cases*chances) <= compare.SlowModesOfAlpha*s.Alpha
 	return r
 }
 
@@ -71,7 +71,7 @@ func (s *Spec) beyondMargin(e *examinedCase, slow pairing.SlowTrials, m runrecor
 		return slow
 	}
 	values := valuesOf(e, m)
-	tolerated, base, head := margin.slowest(m, values.Estimate().Base), 0, 0
+	tolerated, base, head := margin.slowest(m, values.Sample(compare.Pairs).Base), 0, 0
 	for _, p := range e.validPairs {
 		if m.Speed(m.Value(p.Base)) < tolerated {
 			base++

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"felix/internal/judge/absolute"
+	"felix/internal/judge/compare"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/enum"
 	"felix/internal/small/secret"
@@ -77,7 +78,7 @@ type Spec struct {
 
 // Defaults for the fields of Spec.
 const (
-	DefaultAlpha      = 0.05
+	DefaultAlpha      = compare.Alpha
 	DefaultFailMargin = 0.05
 	DefaultPassMargin = 0.10
 	DefaultMaxDropped = 0.20

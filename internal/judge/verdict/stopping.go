@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/stat"
 	"felix/internal/record/store"
 )
@@ -20,24 +21,14 @@ const (
 	patientPairs = 12
 )
 
-// Every way to a false alarm has its share of Spec.Alpha. A pass needs all tests at once, so each of those has all of it.
-const (
-	metricsOfAlpha   = 0.80 // metrics and limits
-	watchedOfAlpha   = 0.04 // is taken from metricsOfAlpha, in a gate that watches
-	longOfAlpha      = 0.20 // likewise, in a gate with a long case
-	slowModesOfAlpha = 0.10
-	faultsOfAlpha    = 0.08
-	sharesOfAlpha    = 0.02
-)
-
 // level returns the significance level that the tests of all metrics and limits for a regression share.
 func (s *Spec) level() float64 {
-	level := metricsOfAlpha * s.Alpha
+	level := compare.MetricsOfAlpha * s.Alpha
 	if s.Watch {
-		level = (metricsOfAlpha - watchedOfAlpha) * s.Alpha
+		level = (compare.MetricsOfAlpha - compare.WatchedOfAlpha) * s.Alpha
 	}
 	if s.longCases() > 0 {
-		level -= longOfAlpha * s.Alpha
+		level -= compare.LongOfAlpha * s.Alpha
 	}
 	return level
 }

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
 	"felix/internal/small/enum"
@@ -120,7 +121,7 @@ func examineAll(s *Spec, cases []pairing.PairedCase) (examined []examinedCase) {
 
 // follow returns the course of the metric of total, which holds the values of the two ends.
 func follow(s *Spec, total *pairedValues, commits []SweptCommit, armCase *pairing.ArmCase) (c Course) {
-	compare := func(from, to SweptCommit) (Change, []float64) {
+	between := func(from, to SweptCommit) Change {
 		paired := armCase.Between(from.Arm, to.Arm)
 		examined := s.examine(&paired)
 		values := valuesOf(&examined, total.metric)
@@ -128,26 +129,26 @@ func follow(s *Spec, total *pairedValues, commits []SweptCommit, armCase *pairin
 		r, others := &change.Result, float64(len(commits)-1)
 		margin := s.marginIn(values.key, r.Metric).forResult(r)
 		r.FailMargin, r.PassMargin = margin.Fail, margin.Pass
-		if test := stat.NewSequence(values.Changes()); others*test.FarAbove(math.Log1p(r.FailMargin)) <= s.Alpha {
-			r.Outcome = Fail
-		} else if others*test.FarBelow(-math.Log1p(r.FailMargin)) <= s.Alpha {
-			r.Improved = true
+		r.Improved = others*r.sample.PBetter(math.Log1p(r.FailMargin)) <= s.Alpha
+		if others*r.sample.PWorse(math.Log1p(r.FailMargin)) <= s.Alpha {
+			r.Outcome, r.Improved = Fail, false
 		}
-		r.setComparison(r.Sequential(s.Alpha, s.Alpha/others))
-		return change, values.Changes()
+		r.Cell = r.finalSample().At(compare.Level{Within: s.Alpha, Risk: s.Alpha / others})
+		r.Significant = r.Significant || r.ExceedsMargin()
+		return change
 	}
 	var gaps []gap
 	before := commits[0]
 	for _, commit := range commits[1:] {
-		point, changes := compare(commits[0], commit)
+		point := between(commits[0], commit)
 		c.Points = append(c.Points, point)
-		if 2*len(changes) > total.N() { // otherwise most of its trials failed, and a gap spans the commit
+		if 2*point.Result.Pairs > total.N() { // otherwise most of its trials failed, and a gap spans the commit
 			g := gap{share: float64(commit.Position-before.Position) / float64(commits[len(commits)-1].Position-commits[0].Position)}
-			g.Change, g.changes = compare(before, commit)
+			g.Change = between(before, commit)
 			gaps, before = append(gaps, g), commit
 		}
 	}
-	if ends := stat.NewSequence(total.Changes()); min(ends.FarAbove(0), ends.FarBelow(0)) <= s.Alpha {
+	if ends := total.Sample(compare.Pairs); min(ends.PWorse(0), ends.PBetter(0)) <= s.Alpha {
 		c.findShape(gaps)
 	}
 	return c
@@ -156,8 +157,7 @@ func follow(s *Spec, total *pairedValues, commits []SweptCommit, armCase *pairin
 // gap compares two commits with no measured one between them.
 type gap struct {
 	Change
-	changes []float64 // as in pairing.Values
-	share   float64   // of the commits of the range
+	share float64 // of the commits of the range
 }
 
 // findShape sets the shape of a course whose ends differ. An even slope gives each gap its share of the total change, and a
@@ -166,7 +166,7 @@ type gap struct {
 // Any gap may prove a step, so that test is corrected for their number. All must prove a slope, which needs no correction.
 // Source: Berger, Multiparameter Hypothesis Testing and Acceptance Sampling, Technometrics 24 (1982).
 func (c *Course) findShape(gaps []gap) {
-	const level = 0.05
+	const level = compare.Alpha
 	if c.Shape = ShapeUnclear; len(gaps) < 2 {
 		return
 	}
@@ -174,16 +174,16 @@ func (c *Course) findShape(gaps []gap) {
 	for i := range gaps {
 		g := &gaps[i]
 		limit := total * (g.share + (1-g.share)/3)
-		test := stat.NewSequence(g.changes)
-		beyond := test.FarAbove(limit)
+		test := g.Result.sample
+		beyond := test.PWorse(limit)
 		if total < 0 {
-			beyond = test.FarBelow(limit)
+			beyond = test.PBetter(-limit)
 		}
 		if beyond*float64(len(gaps)) <= level {
 			c.Steps = append(c.Steps, g.Change)
 		}
 		limit = math.Abs(limit)
-		slope = slope && max(test.Below(limit), test.Above(-limit)) <= level
+		slope = slope && max(test.PNotWorse(limit), test.PNotBetter(limit)) <= level
 	}
 	if len(c.Steps) > 0 {
 		c.Shape = ShapeStep
@@ -198,7 +198,7 @@ func (w *Sweep) TakeEnds(v *Verdict) {
 	for i := range w.Courses {
 		total := &w.Courses[i].Total().Result
 		if judged := Find(figures, total.Case, total.Metric); judged != nil {
-			total.Comparison, total.Outcome, total.Improved = judged.Comparison, judged.Outcome, judged.Improved
+			total.Cell, total.Outcome, total.Improved = judged.Cell, judged.Outcome, judged.Improved
 		}
 	}
 }

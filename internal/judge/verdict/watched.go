@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/pairing"
 	"felix/internal/record/runrecord"
 )
@@ -102,7 +103,7 @@ func (j *judge) addWatched() {
 			cases++
 		}
 	}
-	levelOfCase := watchedOfAlpha * s.Alpha / float64(cases)
+	levelOfCase := compare.WatchedOfAlpha * s.Alpha / float64(cases)
 	for i := range j.cases {
 		for _, r := range s.testWatched(&j.cases[i]) {
 			r.PWorse = min(1, r.PWorse*Number(s.level()/levelOfCase))

@@ -26,7 +26,7 @@ type Paired struct {
 }
 
 // PairedMetric compares one figure of the case and the probe over all pairs. Ratio is the Hodges-Lehmann estimate of case /
-// probe. Low and High are the exact Wilcoxon confidence interval.
+// probe. Low and High are the interval that a gate would give it. Too few pairs give none.
 type PairedMetric struct {
 	Name        string   `json:"name"`               // name of the figure
 	Unit        string   `json:"unit"`               // unit of Case and Probe
@@ -34,7 +34,7 @@ type PairedMetric struct {
 	Ratio       *float64 `json:"ratio"`              // case over probe
 	Low         *float64 `json:"low"`                // lower end of the interval
 	High        *float64 `json:"high"`               // upper end of the interval
-	Coverage    *float64 `json:"coverage"`           // confidence level; below 0.95 only if N is too small
+	Coverage    *float64 `json:"coverage"`           // the least chance that the interval holds the true ratio
 	Case        *float64 `json:"case"`               // median of the case
 	Probe       *float64 `json:"probe"`              // median of the probe
 	CaseSpread  *float64 `json:"case_spread"`        // p90 / p10 of the case's trials

@@ -36,8 +36,7 @@ func fittest(candidates []candidate, others []Found) (best []candidate) {
 		keys := recordedCases(c.session)
 		var fit []float64
 		for i, other := range others {
-			common := countCommon(keys, keysOfOthers[i])
-			if to := c.fitTo(other, common); common > 0 && !c.found().is(other) && slices.Compare(to, fit) > 0 {
+			if to := c.fitTo(other, keys, keysOfOthers[i]); countCommon(keys, keysOfOthers[i]) > 0 && !c.found().is(other) && slices.Compare(to, fit) > 0 {
 				fit = to
 			}
 		}
@@ -51,11 +50,19 @@ func fittest(candidates []candidate, others []Found) (best []candidate) {
 	return best
 }
 
-// fitTo returns what speaks for comparing c with other, with which it has so many cases in common. The weightiest comes first.
-func (c candidate) fitTo(other Found, common int) []float64 {
+// fitTo returns what speaks for comparing c with other, given the cases of both. The weightiest comes first. Two arms of one session
+// come after sessions that stand alone, because a comparison finds their pairs itself, and takes those that have decided a case.
+func (c candidate) fitTo(other Found, own, theirs map[string]conditions) []float64 {
 	a, b := c.session, other.Session
+	standAlone := a.Kind != store.SessionKindAB && b.Kind != store.SessionKindAB
+	var finished float64
+	for key, measured := range own {
+		if measured.finished && theirs[key].finished {
+			finished++
+		}
+	}
 	alike := score(a.Host.ID().Same(b.Host.ID()), a.Kind == b.Kind, c.hasLikeArm(other), c.kinship == itself)
-	return append([]float64{float64(common)}, alike...)
+	return slices.Concat(score(standAlone), []float64{finished, float64(countCommon(own, theirs))}, alike)
 }
 
 // hasLikeArm reports whether c is an arm of the same session as other, or has the same role in another.

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"felix/internal/build"
 	"felix/internal/record/store"
 	"felix/internal/small/git"
 	"felix/internal/small/phrase"
@@ -48,12 +47,19 @@ func (w wanted) kinshipOf(c candidate) (k kinship, belongs bool) {
 	return edited, ofCommit
 }
 
+// Commit reports whether a build has the files of a commit, given its own commit, whether that was edited, and its tree.
+type Commit func(commit string, dirty bool, tree string) bool
+
+func (w wanted) isBuild(commit string, dirty bool, tree string) bool {
+	k, belongs := w.kinshipOf(candidate{commit: commit, dirty: dirty, trees: []string{tree}})
+	return belongs && k != edited
+}
+
 // withCommit returns the states that belong to a commit, or else their sessions.
 func withCommit(sessions []*store.Session, w wanted, withStates bool) (matches []candidate) {
 	if w.id == "" {
 		return nil
 	}
-	w.trees = build.TreesOfCommit("", w.id)
 	for _, s := range sessions {
 		states := statesOf(s)
 		for _, c := range states {

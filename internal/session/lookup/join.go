@@ -84,14 +84,14 @@ func (f Finder) newestOfEachCase(group []candidate) candidate {
 
 // fitOfCase returns what speaks for taking a case from c, the weightiest first. ofOthers has the cases of each of f.Beside.
 func (f Finder) fitOfCase(c candidate, key string, own conditions, ofOthers []map[string]conditions) []float64 {
-	best := score(false, false, false, false, c.kinship == itself)
+	best := score(false, false, false, false, false, c.kinship == itself)
 	for i, other := range f.Beside {
 		theirs, has := ofOthers[i][key]
 		other.Session = other.Session.MemberWith(key)
 		if !has || c.found().is(other) {
 			continue
 		}
-		fit := score(true, own.host.Same(theirs.host), own.perturbed == theirs.perturbed, c.hasLikeArm(other), c.kinship == itself)
+		fit := score(true, own.host.Same(theirs.host), own.perturbed == theirs.perturbed, own.finished, c.hasLikeArm(other), c.kinship == itself)
 		if slices.Compare(fit, best) > 0 {
 			best = fit
 		}
@@ -99,19 +99,26 @@ func (f Finder) fitOfCase(c candidate, key string, own conditions, ofOthers []ma
 	return best
 }
 
-// conditions must be alike in two measurements of a case that are compared.
+// conditions decide which two measurements of a case are compared.
 type conditions struct {
 	host      runrecord.HostID
 	perturbed bool // by an instrument, such as a profiler
+	finished  bool // the case has had all its trials
 }
 
 // recordedCases returns, by their keys, the cases of which s has a trial that has ended, valid or not. A session that was stopped
 // lacks some of its grid.
 func recordedCases(s *store.Session) map[string]conditions {
-	cases := map[string]conditions{}
+	cases, trials := map[string]conditions{}, map[string]int{}
 	eachSummary(s, func(r *runrecord.Record) {
-		if _, known := cases[r.Case.Key]; !known && !r.Interrupted {
-			cases[r.Case.Key] = conditions{host: s.MemberWith(r.Case.Key).Host.ID(), perturbed: len(r.Perturbed) > 0}
+		if key := r.Case.Key; !r.Interrupted {
+			member := s.MemberWith(key)
+			trials[key]++
+			finished := member.Kind == store.SessionKindSingle || member.EndedAt != nil
+			if member.Kind == store.SessionKindGrid { // one that is stopped ends too
+				finished = trials[key] >= optional.OrZero(member.Trials)
+			}
+			cases[key] = conditions{host: member.Host.ID(), perturbed: len(r.Perturbed) > 0, finished: finished}
 		}
 	})
 	return cases

@@ -18,6 +18,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/build"
 	"felix/internal/record/store"
 	"felix/internal/small/git"
 	"felix/internal/small/phrase"
@@ -58,6 +59,8 @@ type Found struct {
 	// Unread has the keys of the cases that the name has only in sessions which cannot be joined with Session. It is set for a
 	// side of a comparison.
 	Unread []string
+	// Commit is set if the name is that of a commit, without -DIRTY.
+	Commit Commit
 }
 
 // Session returns the session that name refers to.
@@ -77,7 +80,7 @@ func (f Finder) State(name string) (Found, error) {
 	}
 	f.withStates = false
 	found, err = f.find(name[:at])
-	found.State = name[at+1:]
+	found.State, found.Commit = name[at+1:], nil
 	return found, err
 }
 
@@ -124,12 +127,19 @@ func (f Finder) find(name string) (Found, error) {
 		commit = ref
 	}
 	w := wanted{id: commit, onlyDirty: onlyDirty}
+	if commit != "" {
+		w.trees = build.TreesOfCommit("", commit)
+	}
 	if measured := withCommit(sessions, w, f.withStates); len(measured) > 0 {
 		measured, err := f.ordinary(w, measured)
 		if err != nil {
 			return Found{}, err
 		}
-		return f.choose(w.String(), measured)
+		found, err := f.choose(w.String(), measured)
+		if !onlyDirty {
+			found.Commit = w.isBuild
+		}
+		return found, err
 	}
 	var ancestor string
 	if isKnown && !onlyDirty {

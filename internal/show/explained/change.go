@@ -5,7 +5,7 @@ import (
 	"math"
 	"strings"
 
-	"felix/internal/judge/estimate"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/explain"
 	"felix/internal/small/phrase"
 )
@@ -56,7 +56,7 @@ func tooFewText(c *explain.Change) string {
 	case c.Apart:
 		return fmt.Sprintf("too few trials to tell (it needs %d on each side)", c.Needed)
 	}
-	unit := phrase.Either(c.Design == estimate.Pairs, "pairs", "trials on each side")
+	unit := phrase.Either(c.Design == compare.Pairs, "pairs", "trials on each side")
 	return fmt.Sprintf("too few trials to tell (the stricter test of an explanation needs %d %s)", c.Needed, unit)
 }
 

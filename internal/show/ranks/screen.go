@@ -263,7 +263,7 @@ func pairsTable(r *rank.Ranking) display.Table {
 		t.Title = fmt.Sprintf("tests: p is corrected for %d tests (Holm), which share the level %.3g", r.Tests(), r.Spec.Alpha)
 	}
 	for _, p := range r.Pairs {
-		columns := []string{ratioWithInterval(p.Comparison), phrase.PValue(float64(p.P)), string(p.Finding()), pairOutcomes[p.Outcome]}
+		columns := []string{ratioWithInterval(p.Cell), phrase.PValue(float64(p.P)), string(p.Finding()), pairOutcomes[p.Outcome]}
 		t.Rows = append(t.Rows, display.Row{Case: p.Second + " / " + p.First, Columns: columns})
 	}
 	return t

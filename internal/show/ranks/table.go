@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"felix/internal/judge/bycase"
-	"felix/internal/judge/estimate"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/rank"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
@@ -105,7 +105,7 @@ func intervalText(low, high float64, isRange bool, number func(float64) string) 
 	return fmt.Sprintf(" [%s, %s]%s", bound(low), bound(high), phrase.Either(isRange, "*", ""))
 }
 
-func ratioWithInterval(c estimate.Comparison) string {
+func ratioWithInterval(c compare.Cell) string {
 	if !optional.Finite(c.Ratio) {
 		return nothing
 	}

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/effect"
-	"felix/internal/judge/estimate"
 	"felix/internal/plan/casekey"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
@@ -22,7 +22,7 @@ func EffectsHeadlines(fs effect.Figures) (lines []string) {
 		if !ok {
 			continue
 		}
-		line := fmt.Sprintf("%s: %s %s n=%d", step(&e), f.Label, ratioText(e.Comparison), e.Pairs)
+		line := fmt.Sprintf("%s: %s %s n=%d", step(&e), f.Label, ratioText(e.Cell), e.Pairs)
 		if len(e.DependsOn) > 0 {
 			line += ", depending on " + otherFactors(&e)
 		}
@@ -97,7 +97,7 @@ func Effects(f *effect.Figure) display.TextTable {
 	}
 	for i := range f.Effects {
 		e := &f.Effects[i]
-		t.Rows = append(t.Rows, []string{step(e), ratioText(e.Comparison), strconv.Itoa(e.Cases), strconv.Itoa(e.Pairs), findingText(e)})
+		t.Rows = append(t.Rows, []string{step(e), ratioText(e.Cell), strconv.Itoa(e.Cases), strconv.Itoa(e.Pairs), findingText(e)})
 	}
 	return t
 }
@@ -174,7 +174,7 @@ func effectAt(d *effect.Dependence, level int) string {
 }
 
 // ratioText formats the ratio as "x2.90 [2.50, 3.40]". An interval that is only a range gets a star.
-func ratioText(r estimate.Comparison) string {
+func ratioText(r compare.Cell) string {
 	number := phrase.UnitOf("", r.Ratio).Number
 	text := fmt.Sprintf("x%s [%s, %s]", number(r.Ratio), number(r.Low), number(r.High))
 	if !r.Enough {

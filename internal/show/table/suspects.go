@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"felix/internal/judge/estimate"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/suspect"
 	"felix/internal/plan/grid"
 	"felix/internal/record/runrecord"
@@ -39,7 +39,7 @@ func SuspectsHeadline(r *suspect.Investigation) string {
 	return fmt.Sprintf("no lever so far: of %s, %d cannot gain %s, and %s open", all, closed, leastGain(), phrase.Plural(open, "is", "are"))
 }
 
-func leverText(row *suspect.Row, figure string, c estimate.Comparison) string {
+func leverText(row *suspect.Row, figure string, c compare.Cell) string {
 	gain := gainText(figure, c)
 	if row.AtLength.Pairs > 0 {
 		gain = fmt.Sprintf("%s; in short trials it is %s, n=%d", gainText(figure, row.AtLength), c, c.Pairs)
@@ -79,7 +79,7 @@ func SuspectVerdict(row *suspect.Row) string {
 	return [...]string{suspect.Lever: "lever", suspect.Harms: "harms", suspect.Open: "open", suspect.RuledOut: "ruled out"}[row.Verdict]
 }
 
-func gainText(figure string, c estimate.Comparison) string {
+func gainText(figure string, c compare.Cell) string {
 	return fmt.Sprintf("the %s is %s, n=%d", figure, c, c.Pairs)
 }
 
@@ -121,7 +121,7 @@ func Suspects(r *suspect.Investigation, width int) display.TextTable {
 }
 
 func suspectCells(r *suspect.Investigation, row *suspect.Row) []string {
-	percent := func(c estimate.Comparison) string { return phrase.Either(c.Pairs > 0, c.Percent(), "-") }
+	percent := func(c compare.Cell) string { return phrase.Either(c.Pairs > 0, c.Percent(), "-") }
 	change := SuspectChange(row.Suspects...)
 	if len(row.Suspects) > 1 && !row.Undoes() && row.Verdict != suspect.Lever && !row.TailLever {
 		change = strings.Join(phrase.Distinct(phrase.Each(row.Suspects, func(s grid.Suspect) string { return s.Name })), ", ")

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/estimate"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
@@ -34,7 +34,7 @@ func metric(caseName string, m runrecord.Metric, base, ratio float64, o verdict.
 	c := contrast.Within(ratio, ratio*0.97, ratio*1.03)
 	c.Base, c.Head, c.Unit, c.HigherIsBetter, c.Significant = base, base*ratio, m.UnitForPeople(), m.HigherIsBetter(), o == verdict.Fail
 	return verdict.MetricResult{
-		Case: caseName, Metric: m, Comparison: estimate.Comparison{Change: c, Pairs: 20},
+		Case: caseName, Metric: m, Cell: compare.Cell{Change: c, Pairs: 20},
 		SD: 0.04, MDE: 0.11, FailMargin: 0.05, PassMargin: 0.1, PWorse: 0.0004, PWorseRaw: 0.0001, PLess: 0.2, Outcome: o,
 	}
 }
@@ -116,7 +116,7 @@ func TestTexts(t *testing.T) {
 	m := metric("payload=256", runrecord.P50, 150e3, 1.1, verdict.Inconclusive)
 	m.Low, m.High, m.SD, m.PLess = 1.05, 1.15, 0.05, unknown
 	v.Metrics = append(v.Metrics, m)
-	v.Shown = append(v.Shown, verdict.MetricResult{Case: "c", Metric: runrecord.MaxLatency, Comparison: estimate.Unknown(estimate.Pairs), SD: unknown})
+	v.Shown = append(v.Shown, verdict.MetricResult{Case: "c", Metric: runrecord.MaxLatency, Cell: compare.Unknown(compare.Pairs), SD: unknown})
 	var text, md bytes.Buffer
 	text.WriteString(verdicts.Of(gate.TwoArms{Verdict: &v}).Screen.Text(true))
 	for _, want := range []string{"INCONCLUSIVE after 20 pairs (exit code 3)", "  - a|b <c>", "150.0 -> 165.0 us", "+10.0 %", "[+5.0, +15.0]", "5.0 %", "n/a", "note       a note"} {

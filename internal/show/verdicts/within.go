@@ -15,7 +15,7 @@ func amountsOf(t gate.TwoArms) (sentences []string) {
 	}
 	words := NamesOf(t.Verdict).Wording(t.Sides)
 	for _, a := range t.Within.Cases {
-		doubt := phrase.Either(t.Within.Goal.IsMet(a.Comparison), "", fmt.Sprintf(": not known within %s", t.Within.Goal))
+		doubt := phrase.Either(t.Within.Goal.IsMet(a.Cell), "", fmt.Sprintf(": not known within %s", t.Within.Goal))
 		sentences = append(sentences, words.Of(verdict.Reason{Case: a.Case}.Saying("%s of %s is %s, n=%d%s",
 			a.Metric.Label(), verdict.HeadSide, a.Change.String(), a.Pairs, doubt)))
 	}

@@ -4,8 +4,7 @@ import (
 	"slices"
 
 	"felix/internal/judge/bycase"
-	"felix/internal/judge/contrast"
-	"felix/internal/judge/estimate"
+	"felix/internal/judge/compare"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
 	"felix/internal/plan/workload"
@@ -35,15 +34,23 @@ func summarize(c, probe workload.Case, pairs []*pairing.Pair) *runrecord.Paired 
 	}
 	pairs = pairing.Valid(pairs)
 	s := &runrecord.Paired{Pairs: len(pairs), DroppedByCase: losses.InHead, DroppedByProbe: losses.Lost - losses.InHead}
-	for _, f := range comparedFigures(c, probe) {
-		s.Metrics = append(s.Metrics, f.compare(pairs))
+	var figures []compare.Figure
+	for i, f := range comparedFigures(c, probe) {
+		sample, m := f.read(pairs)
+		figures, s.Metrics = append(figures, compare.Figure{Sample: sample, Role: compare.RoleAt(i)}), append(s.Metrics, m)
+	}
+	for i, cell := range compare.Build(compare.OneCase(len(figures)), figures).Cells {
+		m := &s.Metrics[i]
+		m.N, m.Ratio, m.Case, m.Probe = cell.Pairs, optional.Number(cell.Ratio), optional.Number(cell.Head), optional.Number(cell.Base)
+		if cell.Enough {
+			m.Low, m.High, m.Coverage = new(cell.Low), new(cell.High), new(cell.Coverage)
+		}
 	}
 	return s
 }
 
-// compare estimates the ratio of the case to the probe from the valid pairs that measured the figure. If
-// there is no such pair, the result has only a name and a unit.
-func (f figure) compare(pairs []*pairing.Pair) runrecord.PairedMetric {
+// read returns the sample of the valid pairs that measured the figure, and what is stored beside its cell.
+func (f figure) read(pairs []*pairing.Pair) (compare.Sample, runrecord.PairedMetric) {
 	usable := slices.DeleteFunc(slices.Clone(pairs), func(p *pairing.Pair) bool {
 		return f.Metric.Obscured(p.Base) != nil || f.Metric.Obscured(p.Head) != nil
 	})
@@ -52,33 +59,14 @@ func (f figure) compare(pairs []*pairing.Pair) runrecord.PairedMetric {
 		usable = pairs
 	}
 	values := pairing.Read(usable, f.oneWay)
-	if values.N() == 0 {
-		return runrecord.PairedMetric{Name: f.Label, Unit: f.Unit}
-	}
-	e := values.Estimate()
 	probeValues, caseValues := values.Sides(stat.Median)
-	return runrecord.PairedMetric{
+	return values.Sample(compare.Pairs), runrecord.PairedMetric{
 		Name:        f.Label,
 		Unit:        f.Unit,
-		N:           values.N(),
-		Obscured:    obscured,
-		Ratio:       optional.Number(e.Ratio),
-		Low:         optional.Number(e.Low),
-		High:        optional.Number(e.High),
-		Coverage:    optional.Number(e.Coverage),
-		Case:        optional.Number(e.Head),
-		Probe:       optional.Number(e.Base),
+		Obscured:    obscured && values.N() > 0,
 		CaseSpread:  optional.Number(stat.Spread(caseValues)),
 		ProbeSpread: optional.Number(stat.Spread(probeValues)),
 	}
-}
-
-// comparisonOf reads back what compare has stored.
-func comparisonOf(m *runrecord.PairedMetric) estimate.Comparison {
-	c := estimate.Comparison{Pairs: m.N, Coverage: optional.OrNaN(m.Coverage)}
-	c.Change = contrast.Within(optional.OrNaN(m.Ratio), optional.OrNaN(m.Low), optional.OrNaN(m.High))
-	c.Base, c.Head, c.Unit, c.Enough = optional.OrNaN(m.Probe), optional.OrNaN(m.Case), m.Unit, c.Coverage >= stat.Confidence
-	return c
 }
 
 // oneWay returns the figure of a trial. That of a round trip is halved, because the case measures one way only.

@@ -3,7 +3,6 @@ package series
 import (
 	"fmt"
 	"io"
-	"math"
 	"slices"
 
 	"felix/internal/judge/bycase"
@@ -106,8 +105,8 @@ func (p pairedPage) addFigure(f figure, m *runrecord.PairedMetric) {
 
 // addFootnotes warns of the figures that are easy to misread for the workload c.
 func (p pairedPage) addFootnotes(c workload.Case) {
-	if slices.ContainsFunc(p.result.Metrics, tooFewPairs) {
-		p.Line("", "*: too few pairs for a 95 %% interval: [ ] is the range of all ratios")
+	if slices.ContainsFunc(p.result.Metrics, func(m runrecord.PairedMetric) bool { return m.N > 0 && m.Low == nil }) {
+		p.Line("", "too few pairs for an interval: measure %d or more with --pairs", stat.FewestPairs)
 	}
 	if slices.ContainsFunc(p.result.Metrics, func(m runrecord.PairedMetric) bool { return m.Obscured }) {
 		p.Line("", "%s: %s", bycase.ObscuredText, bycase.MarkObscured.Words())
@@ -129,9 +128,8 @@ func (p pairedPage) mediansText(f figure, m *runrecord.PairedMetric) string {
 	if f.Kind == runrecord.CostMetric {
 		number = phrase.Digits
 	}
-	c := comparisonOf(m)
-	ofProbe := c.Base / f.Export.Divisor
-	text := fmt.Sprintf("case %s  %s %s %s", number(c.Ratio*ofProbe), p.probe, number(ofProbe), f.Export.Unit)
+	ofProbe := *m.Probe / f.Export.Divisor
+	text := fmt.Sprintf("case %s  %s %s %s", number(*m.Ratio*ofProbe), p.probe, number(ofProbe), f.Export.Unit)
 	if f.roundTrip {
 		text += " (half the round trip)"
 	}
@@ -142,21 +140,14 @@ func (p pairedPage) mediansText(f figure, m *runrecord.PairedMetric) string {
 }
 
 func percent(m *runrecord.PairedMetric) string {
-	return fmt.Sprintf("%.1f %%", 100*comparisonOf(m).Ratio)
+	return fmt.Sprintf("%.1f %%", 100**m.Ratio)
 }
 
 // intervalText formats the ratio's confidence interval in percent, such as " [96.2, 104.2]".
-// It returns "" for a single pair.
+// It returns "" if the pairs are too few.
 func intervalText(m *runrecord.PairedMetric) string {
-	c := comparisonOf(m)
-	if math.IsNaN(c.Coverage) {
+	if m.Low == nil {
 		return ""
 	}
-	return fmt.Sprintf(" [%.1f, %.1f]%s", c.Low*100, c.High*100, phrase.Either(c.Enough, "", "*"))
-}
-
-// tooFewPairs reports whether there are too few pairs for a 95 % confidence interval. The interval
-// in m is then simply the range of the observed ratios.
-func tooFewPairs(m runrecord.PairedMetric) bool {
-	return comparisonOf(&m).Coverage < stat.Confidence
+	return fmt.Sprintf(" [%.1f, %.1f]", 100**m.Low, 100**m.High)
 }

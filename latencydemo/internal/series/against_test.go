@@ -7,6 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"felix/internal/judge/compare"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/proviso"
 	"felix/internal/plan/workload"
@@ -78,13 +82,25 @@ func TestSummarize(t *testing.T) {
 	want := map[string]float64{"payload": 0.8, "wire": 0.8, "CPU user": 1.25, "CPU system": 1.25, "switches": 1, "wake-ups": 1, "p50": 1.25, "p99": 1.25}
 	for _, m := range s.Metrics {
 		w, ok := want[m.Name]
-		if !ok || m.N != 10 || m.Ratio == nil || math.Abs(*m.Ratio-w) > 0.01 || *m.Low > w || *m.High < w || *m.Coverage < 0.95 {
+		if !ok || m.N != 10 || m.Ratio == nil || math.Abs(*m.Ratio-w) > 0.01 || *m.Low > w || *m.High < w || *m.Coverage < 0.9375 {
 			t.Errorf("%s: %+v, want %v within its interval", m.Name, m, w)
 		}
 		delete(want, m.Name)
 	}
 	if len(want) > 0 {
 		t.Errorf("no metric %v", want)
+	}
+}
+
+// The same pairs have one interval here and in a gate.
+func TestIntervalIsThatOfAGate(t *testing.T) {
+	kase, probe := contestants(t, workload.Case{Payload: 4096, Batch: 64}, workload.ProbeRelay)
+	pairs := pairsOf(kase, probe, 0.98)
+	values := pairing.Judged(pairs, runrecord.DeliveredBytesPerSec)
+	want := values.Sample(compare.Pairs).At(compare.Level{Within: 0.05, Risk: 0.0125}) // of the main figure of one case
+	m := summarize(kase, probe, pairs).Metrics[0]
+	if diff := cmp.Diff([]float64{want.Ratio, want.Low, want.High}, []float64{*m.Ratio, *m.Low, *m.High}, cmpopts.EquateApprox(1e-9, 0)); diff != "" {
+		t.Error(diff)
 	}
 }
 

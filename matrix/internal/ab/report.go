@@ -5,13 +5,11 @@ import (
 	"io"
 	"slices"
 
-	"felix/internal/judge/bycase"
 	"felix/internal/judge/explain"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/verdict"
 	"felix/internal/show/display"
 	"felix/internal/show/explained"
-	"felix/internal/show/table"
 	"felix/internal/show/verdicts"
 	"felix/internal/small/optional"
 	"felix/matrix/internal/cmd"
@@ -27,11 +25,6 @@ func (g *gated) report() (int, error) {
 	if err := g.opts.PrintResult(g.x.Stdout, v, g.causeOf(v), g.verdictRemarks()); err != nil {
 		return 0, err
 	}
-	if g.x.AllPairs {
-		if err := g.writeTable(); err != nil {
-			return 0, err
-		}
-	}
 	g.x.Logf("to judge the records again: analysis gate %s", g.x.Dir())
 	return v.ExitCode(), nil
 }
@@ -45,23 +38,6 @@ func (o *Options) PrintResult(w io.Writer, v gate.Result, why *explain.Explanati
 		return err
 	}
 	return cmd.AppendMarkdown(o.Markdown, report.WriteMarkdown)
-}
-
-// writeTable prints the figures of each case and arm, from the trials that the verdict counts.
-func (g *gated) writeTable() error {
-	group := bycase.NewGrouper()
-	for _, trial := range g.x.Session.Done {
-		if trial.Pair != engine.WarmUpPair {
-			group.Add(trial.Record)
-		}
-	}
-	cases := group.Cases()
-	if len(cases) == 0 {
-		return nil
-	}
-	bycase.SortByKeys(cases, g.x.Session.Stored.Grid.Keys())
-	fmt.Fprintln(g.x.Stdout)
-	return table.Table{Cases: cases, Names: g.x.Session.Stored.Grid.Names()}.Write(g.x.Stdout)
 }
 
 // verdictRemarks points out circumstances in which the verdict may surprise the user.

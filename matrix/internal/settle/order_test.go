@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/judge/compare"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/estimate"
 	"felix/internal/judge/verdict"
 	_ "felix/internal/testkit/hermetic"
 )
@@ -13,8 +13,8 @@ import (
 func TestNext(t *testing.T) {
 	measured := func(pairs, seconds int, ratio float64, outcome verdict.Outcome) Case {
 		return Case{Pairs: pairs, PairTime: time.Duration(seconds) * time.Second, Main: &verdict.MetricResult{
-			Comparison: estimate.Comparison{Change: contrast.Within(ratio, ratio-0.02, ratio+0.02), Pairs: pairs},
-			Outcome:    outcome, FailMargin: 0.05, PassMargin: 0.1,
+			Cell:    compare.Cell{Change: contrast.Within(ratio, ratio-0.02, ratio+0.02), Pairs: pairs},
+			Outcome: outcome, FailMargin: 0.05, PassMargin: 0.1,
 		}}
 	}
 	var (

@@ -1,4 +1,4 @@
-package estimate
+package compare
 
 import (
 	"math"
@@ -11,7 +11,7 @@ import (
 // All trials of a session share its deviation from other sessions, so more trials or cases do not average that out. Two sessions
 // cannot show how large the between-session variance is, so it is assumed. Its standard deviation, in logarithms, is taken to be
 // shareOfTrialSD of that between trials, because a restless machine also moves from minute to minute, and at least one of the
-// constants below. At equal speed, the sessions in the testdata of package compare have shares of 0.3 and 0.45.
+// constants below. At equal speed, the sessions in the testdata of analysis compare have shares of 0.3 and 0.45.
 const (
 	shareOfTrialSD      = 0.5
 	SessionSDOfTime     = 0.02
@@ -23,12 +23,12 @@ const (
 // equal speed. In sessions of one build on a virtual machine, "network out" has taken 42 us and 81 us.
 const SlowWakeups = 2
 
-// OfSessions compares trials that ran at different times, given the least standard deviation between equal sessions. The ratio is
+// OfSessions takes trials that ran at different times, given the least standard deviation between equal sessions. The ratio is
 // that of the medians, and the interval lies around the Hodges-Lehmann shift of the logarithms.
 //
 // There is no ratio if a side has no value or a negative one, or if base is at 0. An interval needs two values on each side.
-func OfSessions(base, head []float64, leastSessionSD float64) Comparison {
-	c, trials := Unknown(Sessions), min(len(base), len(head))
+func OfSessions(base, head []float64, leastSessionSD float64) Sample {
+	c, trials := Sample{Change: contrast.By(math.NaN()), Design: Sessions}, min(len(base), len(head))
 	c.Base, c.Head = stat.Median(base), stat.Median(head)
 	if trials == 0 || c.Base == 0 || min(slices.Min(base), slices.Min(head)) < 0 {
 		return c
@@ -55,15 +55,14 @@ func OfSessions(base, head []float64, leastSessionSD float64) Comparison {
 	if c.Ratio = c.Head / c.Base; c.Head == 0 {
 		c.Ratio = math.Exp(c.log.centre)
 	}
-	c.Enough, c.narrowest = trials >= stat.FewestTrials, stat.Interval{Low: c.Ratio, High: c.Ratio}
-	if trials == 1 {
-		return c
+	if c.Enough = trials >= stat.FewestTrials; trials == 1 {
+		c.log.degreesOfFreedom = 0
 	}
-	return c.withStudentInterval(1 - stat.Confidence)
+	return c
 }
 
 // Chain returns the product of ratios that different sessions have measured in pairs.
-func Chain(links []Comparison, a Allowance) Comparison {
+func Chain(links []Sample, a Allowance) Sample {
 	logs, enough := make([]logRatio, len(links)), true
 	for i, l := range links {
 		logs[i], enough = l.log, enough && l.Enough
@@ -72,7 +71,7 @@ func Chain(links []Comparison, a Allowance) Comparison {
 }
 
 // average pools cases. That shrinks their variance, but neither that between the sessions nor the machine's share.
-func average(cases []Comparison) Comparison {
+func average(cases []Sample) Sample {
 	n, logs := float64(len(cases)), make([]logRatio, len(cases))
 	var a Allowance
 	for i, c := range cases {
@@ -84,16 +83,12 @@ func average(cases []Comparison) Comparison {
 		a.Bias += c.Allowance.Bias / n
 		a.Slack += c.Allowance.Slack / n
 	}
-	pooled := ofLogRatio(sum(logs), a, !slices.ContainsFunc(cases, func(c Comparison) bool { return !c.Enough }))
-	pooled.HigherIsBetter = cases[0].HigherIsBetter
-	return pooled
+	return ofLogRatio(sum(logs), a, !slices.ContainsFunc(cases, func(c Sample) bool { return !c.Enough }))
 }
 
-func ofLogRatio(log logRatio, a Allowance, enough bool) Comparison {
-	ratio := math.Exp(log.centre)
-	c := Comparison{
-		Change: contrast.By(ratio), Design: Sessions, Enough: enough, Coverage: math.NaN(), Allowance: a,
-		log: log, narrowest: stat.Interval{Low: ratio, High: ratio},
+func ofLogRatio(log logRatio, a Allowance, enough bool) Sample {
+	if !enough {
+		log.degreesOfFreedom = 0
 	}
-	return c.AtRisk(1 - stat.Confidence)
+	return Sample{Change: contrast.By(math.Exp(log.centre)), Design: Sessions, Enough: enough, Allowance: a, log: log}
 }

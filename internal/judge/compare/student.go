@@ -1,4 +1,4 @@
-package estimate
+package compare
 
 import (
 	"math"
@@ -16,7 +16,7 @@ type Allowance struct {
 	Slack     float64     // by how much a change of machine may have moved the ratio, either way
 }
 
-// logRatio is an estimate of log(head/base), with the variance that the trials give it.
+// logRatio is an estimate of log(head/base), with the variance that the trials give it. Without degrees of freedom it has no interval.
 type logRatio struct{ centre, variance, degreesOfFreedom float64 }
 
 // sum adds independent estimates.

@@ -147,7 +147,7 @@ tasks:
       - .bin/matrix bisect {{.CLI_ARGS}}
 
   perf:aa:
-    desc: 'Measures this checkout against itself: false fails and noise; with -- --canary 20% the gate should fail'
+    desc: 'Measures this checkout against itself: false alarms and noise; with -- --canary 20% the gate should fail'
     deps: [build:measure]
     interactive: true
     cmds:

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -15,17 +16,16 @@ import (
 func TestDifferenceAndMarginHaveTheirOwnWords(t *testing.T) {
 	saysBetter := regexp.MustCompile(`\d +better\b|is better than`)
 	for worse, exceeds := range map[float64]bool{-0.02: false, -0.40: true} {
-		dir := writePairs(t, t.TempDir(), worse, nil).Dir
-		if text, _ := printed(t, exitOK, "gate", dir); !strings.Contains(text, "better p50 is ") ||
-			strings.Contains(text, "better by more than the margin") != exceeds {
-			t.Errorf("gate of %v: want better, and beyond the margin: %t\n%s", worse, exceeds, text)
+		dir, gain := writePairs(t, t.TempDir(), worse, nil).Dir, fmt.Sprintf("median latency is %.1f %% lower", -100*worse)
+		if text, _ := printed(t, exitOK, "gate", dir); !strings.HasPrefix(text, "PASS: the "+gain) || !saysBetter.MatchString(text) {
+			t.Errorf("gate of %v: want the gain first:\n%s", worse, text)
 		}
 		text, _ := printed(t, exitOK, "compare", "-v", "--by", "arm", dir)
 		if !saysBetter.MatchString(text) || strings.Contains(text, "but not shown to exceed the gate's margin") == exceeds {
 			t.Errorf("comparison of %v: want better, and beyond the margin: %t\n%s", worse, exceeds, text)
 		}
-		if _, page := reportOn(t, dir); strings.Contains(page, `class="value good"`) != exceeds {
-			t.Errorf("report of %v: want a gain below the verdict: %t", worse, exceeds)
+		if _, page := reportOn(t, dir); !strings.Contains(page, `<h1 class="good">PASS: the `+gain) {
+			t.Errorf("report of %v: want the gain first", worse)
 		}
 	}
 }

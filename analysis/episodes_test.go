@@ -172,7 +172,7 @@ func TestAWorseTailComparesEpisodes(t *testing.T) {
 			text := strings.Join(strings.Fields(explainText(t, s.Dir)), " ")
 			for form, says := range map[string]bool{
 				"text": strings.Contains(text, "episodes "+head+" base: none in n=12 trials"),
-				"page": strings.Contains(page, "<dt>episodes</dt><dd><p>"+head),
+				"page": strings.Contains(page, "<dt>episodes</dt><dd>"+head),
 				"JSON": strings.Contains(explainText(t, s.Dir, "--format", "json"), `"trials_with_episodes": 12`),
 			} {
 				if says != tt.want {

@@ -79,7 +79,7 @@ func TestExplain(t *testing.T) {
 		{"results/new@head results/new@base", 0, "where      broker ingress takes 20 us shorter"},
 		{"results/old", 0, "the same within 5 %"},
 		{"results/old@head results/new@head", 0, "broker ingress takes 20"},
-		{old.SessionID + "@base " + latest.SessionID + "@base", 0, "n=12 and 12\n             trials"},
+		{old.SessionID + "@base " + latest.SessionID + "@base", 0, "n=12 and 12\n           trials"},
 		{sampleID(1, 1) + " " + sampleID(2, 2), 0, "n=1 and 1 trials"},
 		{"--slow results/old", 0, "where      network in takes"},
 		{"results/new", 0, "next       matrix ab --explain --resume results/new"},
@@ -188,11 +188,11 @@ func TestFailureBeginsWithTheAnswer(t *testing.T) {
 		t.Fatal(err)
 	}
 	for command, want := range map[string]string{
-		"gate":                  `^FAIL[^\n]*\ncause +the stage broker ingress .*\nload .*\nnext .*slower: p50.*interval.*\nwhere .*\nto accept [^\]]*\]\n$`,
-		"gate --format md":      `^### FAIL.*\*cause\*.*### Why.*</details>\s*- \*\*to accept[^\n]*\n$`,
-		"gate --format comment": `^### FAIL[^\n]*\n\n- \*\*cause\*\* the stage broker ingress .*to accept[^\n]*\n$`,
-		"gate --format github":  `^::error [^\n]*%0Acause: `,
-		"report --out -":        `<h1 class="bad">[^<]*</h1>\s*<dl id="answer"><dt>cause</dt>.*<section id="parts">.*<details id="said">.*<details>.*<dt>to accept</dt>`,
+		"gate":                  `^FAIL[^\n]*\ncause +the stage broker ingress .*\nnext .*\nwhere .*interval.* p50 .*\nto accept [^\]]*\]\n$`,
+		"gate --format md":      `^### FAIL.*\*cause\*.*\*\*to accept.*<summary>Why</summary>`,
+		"gate --format comment": `^### FAIL[^\n]*\n\n- \*\*cause\*\* the stage broker ingress .*to accept[^\n]*\n\n<details><summary>Chart</summary>[^<]*</details>\n$`,
+		"gate --format github":  `^::error [^\n]*%0Acause `,
+		"report --out -":        `<h1 class="bad">[^<]*</h1>\s*<dl><dt>cause</dt>.*<dt>to accept</dt>.*<summary>Why</summary>.*<section id="parts">`,
 	} {
 		var stdout, stderr bytes.Buffer
 		run(append(strings.Fields(command), s.Dir), &stdout, &stderr)
@@ -206,7 +206,7 @@ func TestPageOfAGainBeginsWithTheCause(t *testing.T) {
 	t.Chdir(t.TempDir())
 	exchange := func(r *runrecord.Record) { r.Arm = new(map[string]string{"base": "head", "head": "base"}[*r.Arm]) }
 	_, page := reportOn(t, explainedSession(t, "new", 2, 60, exchange).Dir)
-	const want = `<h1 class="good">[^<]* lower</h1>\s*<dl id="answer"><dt>cause</dt><dd class="cause"><p>the stage broker ingress takes less time`
+	const want = `<h1 class="good">[^<]* lower</h1>\s*<dl><dt>cause</dt><dd>the stage broker ingress takes less time`
 	if _, body, _ := strings.Cut(page, "<header>"); !regexp.MustCompile(want).MatchString(body) {
 		t.Errorf("want %s in:\n%.2000s", want, body)
 	}

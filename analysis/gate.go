@@ -19,6 +19,7 @@ import (
 	"felix/internal/judge/gate"
 	"felix/internal/judge/rank"
 	"felix/internal/judge/verdict"
+	"felix/internal/show/doc"
 	"felix/internal/show/ranks"
 	"felix/internal/show/verdicts"
 )
@@ -113,12 +114,13 @@ const exitRegression = 1
 // Two of the formats are meant for CI services: "junit" for test reports, and "github" for GitHub
 // Actions annotations.
 func writeResult(w io.Writer, r gate.Result, cause *explain.Explanation, format *formatFlag, verbose bool) error {
-	report := verdicts.Explained(r, cause, verbose)
+	d := verdicts.Explained(r, cause)
 	switch format.name {
 	case "md":
-		return report.WriteMarkdown(w)
+		_, err := io.WriteString(w, d.Markdown())
+		return err
 	case "comment":
-		_, err := io.WriteString(w, report.Comment)
+		_, err := io.WriteString(w, verdicts.Comment(d).Markdown())
 		return err
 	case "json":
 		e := json.NewEncoder(w)
@@ -127,45 +129,22 @@ func writeResult(w io.Writer, r gate.Result, cause *explain.Explanation, format 
 	case "junit":
 		return writeJUnit(w, r)
 	case "github":
-		return writeAnnotations(w, r, report)
+		return writeAnnotation(w, r, d)
 	}
-	_, err := io.WriteString(w, report.Screen.Text(verbose))
+	_, err := io.WriteString(w, d.Text(verbose))
 	return err
 }
 
-// maxAnnotations is the number of annotations that GitHub displays per workflow step.
-const maxAnnotations = 10
-
-// writeAnnotations writes each reason for the verdict as a GitHub workflow command, which GitHub displays
-// as an annotation:
+// writeAnnotation writes the screen of the verdict as a GitHub workflow command, which GitHub displays as an annotation:
 //
-//	::error title=TITLE::REASON
-func writeAnnotations(w io.Writer, r gate.Result, report verdicts.Report) error {
+//	::error title=HEADLINE::SCREEN
+func writeAnnotation(w io.Writer, r gate.Result, d doc.Document) error {
 	messageEscaper := strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A")
 	// The title is a property of the command, where ":" and "," are separators too.
 	titleEscaper := strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A", ":", "%3A", ",", "%2C")
-
-	level := annotationLevel(r)
-	title := titleEscaper.Replace("felix gate: " + report.Headline)
-	messages := report.Screen.Reasons
-	if t, ok := gate.BaseAndHead(r); ok && len(messages) > 0 {
-		for _, remark := range slices.Concat(report.Screen.Answer, report.Screen.Findings, verdicts.Scope(t), report.Screen.Closing) {
-			if !remark.Detail && !remark.Command {
-				messages[0] += "\n" + strings.TrimPrefix(remark.Label+": ", ": ") + remark.Text
-			}
-		}
-	}
-	messages = verdicts.FirstReasons(messages, maxAnnotations)
-	if len(messages) == 0 {
-		messages = []string{report.Headline}
-	}
-	for _, message := range messages {
-		_, err := fmt.Fprintf(w, "::%s title=%s::%s\n", level, title, messageEscaper.Replace(message))
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	title, message := titleEscaper.Replace("felix gate: "+d.Headline().Text), messageEscaper.Replace(strings.TrimSpace(d.Text(false)))
+	_, err := fmt.Fprintf(w, "::%s title=%s::%s\n", annotationLevel(r), title, message)
+	return err
 }
 
 // annotationLevel returns the severity with which GitHub displays the verdict. The action and the workflows let
@@ -265,7 +244,7 @@ func (s *junitSuite) addVerdict(r gate.Result) {
 	if ranking, ok := r.(*rank.Ranking); ok {
 		reasons = ranks.Reasons(ranking)
 	}
-	s.add("verdict", verdicts.Of(r).Headline, outcome, strings.Join(reasons, "; "))
+	s.add("verdict", verdicts.Of(r).Headline().Text, outcome, strings.Join(reasons, "; "))
 }
 
 // addMetric appends the test for one metric of one benchmark case.

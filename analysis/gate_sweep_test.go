@@ -61,7 +61,8 @@ func TestGateOfSweep(t *testing.T) {
 		code int
 		want string
 	}{
-		{"gate", 1, "FAIL: a regression after 10 rounds of 5 commits (exit code 1)\n  - p99 is 21.7 % higher [21.3, 21.7], n=10: a slope"},
+		{"gate", 1, "FAIL: the median latency is 21.7 % higher; 1 more figure fails\n  - p99 is 21.7 % higher [21.3, 21.7], n=10: a slope"},
+		{"gate", 1, "after 10 rounds of 5 commits (exit code 1)"},
 		{"gate --format md", 1, "| c3 a long subject"},
 		{"gate --format comment", 1, "a slope"},
 		{"gate --format json", 1, `"shape": "slope"`},
@@ -76,7 +77,7 @@ func TestGateOfSweep(t *testing.T) {
 		}
 	}
 	page, err := os.ReadFile(filepath.Join(dir, "report.html"))
-	if err != nil || !bytes.Contains(page, []byte(`data-kind="sweep-p50"`)) || !bytes.Contains(page, []byte("Head is the last commit, c4")) {
+	if err != nil || !bytes.Contains(page, []byte(`data-kind="sweep-p50"`)) || !bytes.Contains(page, []byte("<dt>head</dt><dd>c4")) {
 		t.Errorf("the report lacks the chart or the verdict (%v)", err)
 	}
 }

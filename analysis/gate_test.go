@@ -77,7 +77,7 @@ func TestGateExitCodes(t *testing.T) {
 		want   string
 	}{
 		{"the same", 0, nil, nil, 0, "PASS"},
-		{"half as fast", 1, nil, nil, 1, "FAIL: a regression"},
+		{"half as fast", 1, nil, nil, 1, "FAIL: the median latency is 100 % higher"},
 		{"half as fast, for git bisect", 1, nil, []string{"--bisect-exit"}, 1, "FAIL"},
 		{"twice as fast", -0.5, nil, nil, 0, "PASS"},
 		{"between the margins", 0.05, nil, []string{"--gate", "wide.yml"}, 3, "INCONCLUSIVE"},
@@ -85,7 +85,7 @@ func TestGateExitCodes(t *testing.T) {
 		{"loses messages", 0, headOnly(func(r *runrecord.Record) { r.Valid, r.Reasons = false, []string{"shortfall: 3"} }), nil, 1, "9 trials of head, 0 of base"},
 		{"no records", 0, func(*runrecord.Record) bool { return false }, nil, 2, "no records"},
 		{"one arm", 0, func(r *runrecord.Record) bool { return *r.Arm == "base" }, nil, 2, "only in base"},
-		{"too few pairs", 0, func(r *runrecord.Record) bool { return *r.Pair < 5 }, nil, 3, "n=4: a pass needs 6 pairs"},
+		{"too few pairs", 0, func(r *runrecord.Record) bool { return *r.Pair < 5 }, []string{"-v"}, 3, "n=4: a pass needs 6 pairs"},
 		{"no common metric", 0, headOnly(func(r *runrecord.Record) { r.Latency.EndToEnd = nil }), nil, 2, "p50: only base measured it"},
 		{"a renamed cell", 0, headOnly(func(r *runrecord.Record) { r.Case.Key += " new=1" }), nil, 2, "different cases"},
 		{"two CPUs of one name", 0, func(r *runrecord.Record) bool {
@@ -192,10 +192,11 @@ func TestGateFormats(t *testing.T) {
 		t.Errorf("junit: %+v, %v\n%s", suite, err, outputs["junit"])
 	}
 	lines := strings.Split(strings.TrimSpace(outputs["github"]), "\n")
-	if len(lines) != 2 || !strings.HasPrefix(lines[0], "::error title=felix gate%3A FAIL%3A a regression after 8 pairs::") || strings.Contains(lines[0], "% ") {
+	if len(lines) != 1 || !strings.HasPrefix(lines[0], "::error title=felix gate%3A FAIL%3A the median latency is 100 %25 higher") ||
+		strings.Count(lines[0], "FAIL%0A") != 2 || strings.Contains(lines[0], "% ") {
 		t.Errorf("github: %q", lines)
 	}
-	if !strings.Contains(outputs["md"], "| case | metric |") || !strings.HasPrefix(outputs["md"], "### FAIL") {
+	if !strings.Contains(outputs["md"], "| load | figure |") || !strings.HasPrefix(outputs["md"], "### FAIL") {
 		t.Errorf("md:\n%s", outputs["md"])
 	}
 }
@@ -250,7 +251,9 @@ func TestGateOfArms(t *testing.T) {
 		}
 		outputs[format] = stdout.String()
 	}
-	for _, want := range []string{"FAIL: an arm is worse than before after 10 rounds of before, fix, reverted", "before -> fix", "before -> reverted", "same", "better"} {
+	for _, want := range []string{
+		"FAIL: fix against before: the median latency is 50.1 % higher", "10 rounds of before, fix, reverted", "before -> fix", "before -> reverted", "within 1 %", "better",
+	} {
 		if !strings.Contains(outputs["text"], want) || !strings.Contains(outputs["md"], want) {
 			t.Errorf("no %q in\n%s\n%s", want, outputs["text"], outputs["md"])
 		}
@@ -263,7 +266,7 @@ func TestGateOfArms(t *testing.T) {
 	if err := xml.Unmarshal([]byte(outputs["junit"]), &suite); err != nil || suite.Tests != 1+3*2 || suite.Failures != 3 || suite.Cases[1].Class != "fix against before: "+c.Key() {
 		t.Errorf("junit: %+v, %v", suite, err)
 	}
-	if !strings.HasPrefix(outputs["github"], "::error title=felix gate%3A FAIL%3A an arm is worse than before") {
+	if !strings.HasPrefix(outputs["github"], "::error title=felix gate%3A FAIL%3A fix against before") {
 		t.Errorf("github: %s", outputs["github"])
 	}
 }

@@ -45,7 +45,7 @@ func TestNewMetricIsOneRow(t *testing.T) {
 		{args: "aggregate --columns", want: []string{"bytes on the wire per delivery"}},
 		{args: "export --bench - --session all", want: []string{"Unit wire-B/msg better=lower", " 900.004 wire-B/msg"}},
 		{args: "export --tracker . --session all", file: "smaller-is-better.json", want: []string{" wire size", `"kB/msg"`, "0.900005"}},
-		{args: "gate", code: 1, want: []string{"FAIL", "wire", "costlier"}},
+		{args: "gate", code: 1, want: []string{"FAIL: the size on the wire is 50.0 % higher"}},
 		{args: "report results/pairs --out report.html", file: "report.html", want: []string{"the size on the wire is 50.0 % higher"}},
 	} {
 		var stdout, stderr bytes.Buffer

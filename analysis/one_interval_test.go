@@ -178,8 +178,10 @@ func TestPairsHaveOneInterval(t *testing.T) {
 		for _, flags := range [][]string{{"-v"}, {"--format", "md"}} {
 			text := plainOutput(t, append([]string{"gate", dir}, flags...)...)
 			wantInFlat(t, "the verdict", text, row, fmt.Sprintf("base %d, head %d of %d trials", slow.Base, slow.Head, pairs))
-			if m.Finding().Differs() || within {
+			if within {
 				wantInFlat(t, "the verdict", text, " is "+change.String())
+			} else if m.Finding().Differs() {
+				wantInFlat(t, "the verdict", text, " is "+change.Words())
 			}
 			for _, sentence := range figures(`p50 (?:of head )?is (# % \w+ \[[^\]]*\])`).FindAllStringSubmatch(text, -1) {
 				if sentence[1] != change.String() {
@@ -188,7 +190,7 @@ func TestPairsHaveOneInterval(t *testing.T) {
 			}
 		}
 		wantExplained(t, dir, change, pairs, want.Finding)
-		wantInFlat(t, "the page", plainOutput(t, "report", dir), change.Span())
+		wantInFlat(t, "the page", plainOutput(t, "report", dir), row)
 		wantClaimed(t, dir, want)
 
 		rows, _ := agreedP50(t, strconv.Itoa(pairs), dir, "--by", "arm")
@@ -200,7 +202,7 @@ func TestPairsHaveOneInterval(t *testing.T) {
 		if slow.Base+slow.Head > 0 {
 			seen["slow"] = true
 			var inTable []int
-			for _, count := range figures(`slow (\d+)/`).FindAllStringSubmatch(plainOutput(t, "table", dir), -1) {
+			for _, count := range figures(`(\d+) slow`).FindAllStringSubmatch(plainOutput(t, "table", dir), -1) {
 				n, _ := strconv.Atoi(count[1])
 				inTable = append(inTable, n)
 			}

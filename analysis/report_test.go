@@ -85,7 +85,7 @@ func TestReport(t *testing.T) {
 
 // The page of an A/B must say what the gate decided.
 func TestReportHasTheVerdict(t *testing.T) {
-	for want, worse := range map[string]float64{"No regression": 0, "Head is worse": 1} {
+	for want, worse := range map[string]float64{"PASS: no change found": 0, "FAIL: the median latency is 100 % higher": 1} {
 		root := filepath.Join(t.TempDir(), "results")
 		s := writePairs(t, root, worse, nil)
 		if _, text := reportOn(t, "--results", root, s.SessionID); !strings.Contains(text, want) {

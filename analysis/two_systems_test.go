@@ -30,7 +30,7 @@ func TestReportOfTheMap(t *testing.T) {
 	_, page, _ = strings.Cut(page, "<main>")
 	page, _, _ = strings.Cut(page, `<section id="how">`) // the command there has --base-set
 	text := tags.ReplaceAllString(page, "\n")
-	for _, want := range []string{"Against nats, felix is ", "delivered is 165 % higher [", "delivered is 53.0 % lower"} {
+	for _, want := range []string{"felix against nats: ", "delivered is 165 % higher [", "delivered is 53.0 % lower"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the page lacks %q", want)
 		}
@@ -42,7 +42,7 @@ func TestReportOfTheMap(t *testing.T) {
 	if regexp.MustCompile(`too few trials to tell.*delivered`).MatchString(text) {
 		t.Error("the page doubts what its chart and the manual state")
 	}
-	if strings.Index(page, `data-kind="comparison"`) > strings.Index(page, `class="figures"`) {
+	if strings.Index(page, `data-kind="comparison"`) > strings.Index(page, `<section id="said">`) {
 		t.Error("the page does not lead with the chart")
 	}
 }
@@ -83,7 +83,7 @@ func TestChartLeadsOnlyWithEnoughPairs(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, page := reportOn(t, dir)
-		top, _, _ := strings.Cut(page, `class="figures"`)
+		top, _, _ := strings.Cut(page, `<section id="said">`)
 		if got := strings.Contains(top, `data-kind="comparison"`); got != want {
 			t.Errorf("%d pairs: the chart leads: %t, want %t", pairs, got, want)
 		}

@@ -32,16 +32,16 @@ func TestABArms(t *testing.T) {
 		says      []string // on stdout, or of an error on stderr
 	}{
 		{"a fix that helps", "head:fast", fixed, 0, []string{
-			"PASS after 10 rounds of before, fix, reverted", "fix against before: ", "better: payload=", "before -> fix", "fix -> reverted", "same", "worse",
+			"PASS: fix against before: the ", "10 rounds of before, fix, reverted", "better", "before -> fix", "fix -> reverted", "before -> reverted", "within ", "worse",
 		}},
-		{"a fix that hurts", "head:slow", fixed, 1, []string{"FAIL: an arm is worse than before", "fix against before"}},
+		{"a fix that hurts", "head:slow", fixed, 1, []string{"FAIL: fix against before: the median latency is "}},
 		{"other sizes, but no difference", "none", arms("before:", "short:total=500", "traced:trace_every=1"), 0, []string{"PASS", "before -> short", "short -> traced"}},
-		{"the first is the one to beat", "head:fast", arms("fix:env.ARM=head", "before:", "reverted:"), 1, []string{"FAIL: an arm is worse than fix"}},
+		{"the first is the one to beat", "head:fast", arms("fix:env.ARM=head", "before:", "reverted:"), 1, []string{"FAIL: before against fix: the median latency is "}},
 		{"an arm that loses messages", "head:lose", arms("before:", "reverted:", "fix:env.ARM=head"), 1, []string{"FAIL: lost messages in 5 trials of other arms, 0 of before", "fix against before: lost"}},
 		{"an arm that crashes", "head:crash", fixed, 1, []string{"fix against before: crash", "panic: it broke"}},
 		{"unequal promises", "none", systems, 2, []string{"unequal guarantees: a guarantees: ack received", "c guarantees: ack stored", "add --unequal"}},
 		{"unequal promises on purpose", "none", append(slices.Clone(systems), "--unequal"), 0, []string{
-			"rounds of a, b, c, between UNEQUAL guarantees: a guarantees: ack received, slow readers: disconnected; c guarantees: ack stored",
+			"rounds of a, b, c", ", between UNEQUAL guarantees", "- a guarantees: ack received, slow readers: disconnected; c guarantees: ack stored",
 		}},
 		{"two arms", "none", fixed[:4], 2, []string{"--arm is given 2 times: want three or more"}},
 		{"a name twice", "none", arms("a:", "b:env.ARM=head", "a:"), 2, []string{"--arm a is given twice"}},

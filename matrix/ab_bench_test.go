@@ -68,7 +68,7 @@ func TestABBenchHead(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=head:slow all:bench", "FELIX_KEEP_ALIVE_MS=9")
 	code, stdout, stderr := b.ab("ab", append(b.twoBuilds(), "--base-set", "broker.log_capacity=9", "--head-set", "broker.log_capacity=9", "--no-explain")...)
-	if code != 1 || !strings.Contains(stdout, "FAIL: a regression") || !strings.Contains(stdout, "the latencydemo of head measured the broker of each arm") {
+	if code != 1 || !strings.Contains(stdout, "FAIL: the ") || !strings.Contains(stdout, "the latencydemo of head measured the broker of each arm") {
 		t.Fatalf("exit code %d, want 1\n%s%s", code, stdout, stderr)
 	}
 	dir := filepath.Join(b.dir, "s")

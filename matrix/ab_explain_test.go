@@ -16,6 +16,7 @@ import (
 
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/show/doc"
 	"felix/internal/testkit/racetest"
 )
 
@@ -73,8 +74,8 @@ func TestABExplains(t *testing.T) {
 	}
 	records, _ := b.records(dir)
 	for range 2 {
-		code, stdout, stderr = b.call("ab", "--resume", dir, "--markdown", summary)
-		for _, want := range []string{"FAIL: a regression", "\nwhere      broker ingress takes", "felix/broker.checksum (broker/stream.go:7) takes", "n=5 and 5 profiled trials"} {
+		code, stdout, stderr = b.call("ab", "--resume", dir, "--markdown", summary, "-v")
+		for _, want := range []string{"FAIL: the median latency is ", "\nwhere      broker ingress takes", "felix/broker.checksum (broker/stream.go:7) takes", "n=5 and 5 profiled trials"} {
 			if code != 1 || !strings.Contains(stdout, want) {
 				t.Errorf("exit code %d, want %q in:\n%s%s", code, want, stdout, stderr)
 			}
@@ -83,7 +84,7 @@ func TestABExplains(t *testing.T) {
 			t.Errorf("%d profiled trials and %d others, want %d and %d", profiled(), len(now), 2*5, len(records))
 		}
 	}
-	if text, err := os.ReadFile(summary); err != nil || !strings.Contains(string(text), "### Why") || !strings.Contains(string(text), "broker ingress takes") {
+	if text, err := os.ReadFile(summary); err != nil || !strings.Contains(string(text), "<summary>Why</summary>") || !strings.Contains(string(text), "broker ingress takes") {
 		t.Errorf("summary %s, %v", text, err)
 	}
 }
@@ -96,7 +97,7 @@ func TestExplanationGetsItsOwnPairs(t *testing.T) {
 	if code != 1 {
 		t.Fatalf("exit code %d:\n%s%s", code, stdout, stderr)
 	}
-	wantMatch(t, unwrapped(stdout), `FAIL: a regression after [45] pairs(?s:.*)compared .*n=12\s+pairs`)
+	wantMatch(t, unwrapped(stdout), `FAIL: the (?s:.*) after [45] pairs(?s:.*)compared .*n=12\s+pairs`)
 }
 
 // The cause once stood some 30 lines down, behind the waiver.
@@ -105,10 +106,10 @@ func TestFailureBeginsWithItsCause(t *testing.T) {
 	b := newBench(t, "FAKE_AB=head:slow")
 	dir := filepath.Join(b.dir, "s")
 	_, stdout, stderr := b.ab("ab", append(twoBinaries(b), "--gate", b.gateFile(oneCell), "--session", dir)...)
-	const screenLines = 24
-	lines := strings.Split(stdout, "\n")
-	wantMatch(t, strings.Join(lines[:min(len(lines), screenLines)], "\n"), `(?s)^FAIL: [^\n]*\ncause .*\nload +payload=.*\n(next|try) .*slower: p50 `)
-	wantMatch(t, stdout, `\nto accept .*\n(  .*\n)*$`)
+	if lines := strings.Count(stdout, "\n"); lines > doc.MaxLines {
+		t.Errorf("%d lines:\n%s", lines, stdout)
+	}
+	wantMatch(t, stdout, `(?s)^FAIL: the median latency is [^\n]*\ncause .*\n(next|try) .*\nlone messages +p50 .*\nto accept `)
 	wantMatch(t, stderr, `(?s)matrix: FAIL: .*profiles of`)
 
 	_, verbose, _ := b.call("ab", "--resume", dir, "-v")
@@ -144,7 +145,7 @@ func TestInterruptedExplanationPrintsTheVerdict(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantCode(t, cmd, &stderr, 1)
-	wantMatch(t, stdout.String(), `^FAIL: a regression`)
+	wantMatch(t, stdout.String(), `^FAIL: the median latency is `)
 }
 
 // Both sides are equal, so only the limit tells which case matters.
@@ -155,6 +156,6 @@ func TestABExplainsTheCaseThatBreaksALimit(t *testing.T) {
 		b := newBench(t, "FAKE_AB=none")
 		gate := b.gateFile("limits: ['p50 < 100us at " + payload + "']\n")
 		args := append([]string{"ab", "--cooldown", "0", "--no-report", "--gate", gate, "--grid", b.grid(1, 64, 128)}, twoBinaries(b)...)
-		b.want(1, `^FAIL: a broken limit(?s:.*)\ncompared +head with base: `+payload+`(?s:.*)\nlimit +base breaks p50 < 100us`, args...)
+		b.want(1, `^FAIL: head breaks the limit .*\nlimit +base breaks p50 < 100us(?s:.*)\ncompared +head with base: `+payload, append(args, "-v")...)
 	}
 }

@@ -45,7 +45,7 @@ func TestPrintedWaiverAcceptsTheFailure(t *testing.T) {
 	if waivers == nil {
 		t.FailNow()
 	}
-	b.want(0, `\nwaived `, append(args, "--gate", b.gateFile(batches+waivers[1]))...)
+	b.want(0, `^PASS: .*which a waiver allows\n(?s:.*) waived up to `, append(args, "--gate", b.gateFile(batches+waivers[1]))...)
 }
 
 // Base hangs in both trials of the crowded case, so fitting it takes two timeouts, which the budget did not count.

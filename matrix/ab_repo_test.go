@@ -38,7 +38,7 @@ func TestABJudgesAnotherRepository(t *testing.T) {
 		want string
 		args []string
 	}{
-		{1, "FAIL: a regression", []string{"usual", "slow", "--session-dir", dir}},
+		{1, "FAIL: the median latency is ", []string{"usual", "slow", "--session-dir", dir}},
 		{0, "PASS", []string{"usual", "page"}},
 		{2, "head: commit", []string{"usual", "broken"}},
 		{125, "head: commit", []string{"usual", "broken", "--bisect-exit"}},

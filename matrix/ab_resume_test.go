@@ -56,7 +56,7 @@ func TestABResume(t *testing.T) {
 		{"killed", syscall.SIGKILL, func(b *bench) []string { return twoBinaries(b) }, 0, "PASS"},
 		{"three arms", syscall.SIGINT, func(b *bench) []string {
 			return []string{"--bin", executable(b.t), "--arm", "a:", "--arm", "b:env.ARM=head", "--arm", "c:", "--looks", "10"}
-		}, 0, "PASS after 10 rounds of a, b, c"},
+		}, 0, "after 10 rounds of a, b, c (exit code 0)"},
 		{"a canary", syscall.SIGINT, func(b *bench) []string { return []string{"--bin", executable(b.t), "--canary", "20%"} }, 1, "FAIL"},
 		{"head's bench", syscall.SIGKILL, func(b *bench) []string { return b.twoBuilds()[:6] }, 0, "the latencydemo of head measured"},
 	} {

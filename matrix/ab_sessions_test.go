@@ -81,7 +81,7 @@ func TestABSettlesSessionsOfAServer(t *testing.T) {
 	r.write("speed", "fast\n")
 	b.plainSession("dirty", served...)
 	b.want(2, "measured uncommitted changes", "ab", "results/usual", "results/dirty")
-	b.want(1, `^FAIL: a regression after 6 pairs`, "ab", "results/usual", "results/slow")
+	b.want(1, `^FAIL: the median latency is (?s:.*) after 6 pairs`, "ab", "results/usual", "results/slow")
 	b.wantComparison(`^slow is worse than usual.*\n.*a newer session has uncommitted changes.*\n.*come from the pairs`, "HEAD~1", "HEAD")
 }
 

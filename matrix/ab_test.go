@@ -83,8 +83,8 @@ func TestABExitCodes(t *testing.T) {
 		says            string // in the verdict
 		pairs           int    // that ran, including the discarded one; 0 = do not check
 	}{
-		{"nothing differs", "none", "", 0, "PASS after 8 pairs", 9},
-		{"throughput and latency are half as good", "head:slow", "", 1, "FAIL: a regression", 9},
+		{"nothing differs", "none", "", 0, "after 8 pairs (exit code 0)", 9},
+		{"throughput and latency are half as good", "head:slow", "", 1, "FAIL: the ", 9},
 		{"and twice as good", "head:fast", oneCell, 0, "PASS", 9},
 		{"head loses messages", "head:lose", "", 1, "FAIL: lost messages in 5 trials of head, 0 of base", 3},
 		{"head crashes", "head:crash", "", 1, "last output: panic: it broke", 3},
@@ -92,8 +92,8 @@ func TestABExitCodes(t *testing.T) {
 		{"head crashes, and its long trials go on", "head:restart", "", 1, "FAIL: client cut off in 5 trials of head, 0 of base", 3},
 		{"head crashes once", "head:crash-once", oneCell + "on_inconclusive: pass\n", 3, "INCONCLUSIVE: crash in 1 trial of head, 0 of base", 41},
 		{"base crashes once", "base:crash-once", oneCell, 0, "mended in head", 9},
-		{"head is 16 times slower", "head:crawl", oneCell + noLooks, 1, "FAIL: a regression after 4 pairs", 4},
-		{"nothing differs, and no looks are set", "none", noLooks, 0, "PASS after 6 pairs", 6},
+		{"head is 16 times slower", "head:crawl", oneCell + noLooks, 1, "after 4 pairs (exit code 1)", 4},
+		{"nothing differs, and no looks are set", "none", noLooks, 0, "after 6 pairs (exit code 0)", 6},
 		{"both crash", "all:crash", "", 2, "dropped", 9},
 		{"the arms ran on two machines", "head:elsewhere", "", 2, "different hosts", 2},
 		{"head has no percentiles", "head:no-percentiles", oneCell, 2, "p50: only base measured it", 9},
@@ -135,7 +135,7 @@ func TestABWithOneLookMeasuresAllPairs(t *testing.T) {
 	b := newBench(t, "FAKE_AB=head:crawl")
 	dir := filepath.Join(b.dir, "s")
 	code, stdout, stderr := b.ab("ab", append(twoBinaries(b), "--gate", b.gateFile(oneCell), "--looks", "9", "--session", dir)...)
-	if code != 1 || !strings.Contains(stdout, "FAIL: a regression after 9 pairs") {
+	if code != 1 || !strings.Contains(stdout, "after 9 pairs (exit code 1)") {
 		t.Errorf("exit code %d, want 1 after 9 pairs:\n%s%s", code, stdout, stderr)
 	}
 }
@@ -282,7 +282,7 @@ func TestABInterrupted(t *testing.T) {
 	}
 	_ = cmd.Wait() // the exit code says how it ended
 	s, err := store.ReadSession(dir)
-	if code := cmd.ProcessState.ExitCode(); code != 3 || err != nil || s.EndedAt == nil || !strings.Contains(out.String(), "n=1: too few pairs to show a bound") {
+	if code := cmd.ProcessState.ExitCode(); code != 3 || err != nil || s.EndedAt == nil || !strings.Contains(out.String(), "too few pairs  1  undecided") {
 		t.Errorf("exit code %d, session %+v, %v\n%s%s", code, s, err, out.String(), said.String())
 	}
 	records, _ := b.records(dir)
@@ -310,7 +310,7 @@ func TestAA(t *testing.T) {
 	if text, err := os.ReadFile(summary); err != nil || !strings.Contains(string(text), "A/A: PASS") { // the flag was once ignored
 		t.Errorf("--markdown wrote %q, %v", text, err)
 	}
-	for _, want := range []string{`A/A: PASS`, `false fails +0 of 2 gates, 95 % interval \[0.0 %, \d+`, `p50 +[01]\.\d % .*\] +16\n`} {
+	for _, want := range []string{`A/A: PASS: 0 of 2 gates raised a false alarm`, `fail rate +between 0.0 % and \d+`, `p50 +[01]\.\d % .*\] +16\n`} {
 		wantMatch(t, stdout, want)
 	}
 	// A gate's file can contain the noise floor that matrix aa has written.
@@ -442,7 +442,7 @@ func TestABBuildsCommits(t *testing.T) {
 	says(128, "unknown flag", "--bisect-exit", "--basis", "main")
 	says(2, "has no brokerd, which --bench head needs", "--base", "first", "--head", "second", "--bench", "head")
 	where := filepath.Join(b.dir, "where")
-	says(1, "FAIL: a regression", "first", "second", "--session-dir", dir, "--session-file", where)
+	says(1, "FAIL: the ", "first", "second", "--session-dir", dir, "--session-file", where)
 	if text, err := os.ReadFile(where); string(text) != dir+"\n" {
 		t.Errorf("the session file has %q, %v; want %s", text, err, dir)
 	}
@@ -451,7 +451,7 @@ func TestABBuildsCommits(t *testing.T) {
 	if calls() != "" {
 		t.Errorf("a session without records was drawn: %s", calls())
 	}
-	says(0, "base       is the same commit as head", "--base", "HEAD")
+	says(0, "- base is the same commit as head", "--base", "HEAD")
 	if list := git("worktree", "list"); strings.Contains(list, "\n") {
 		t.Errorf("worktrees are left: %s", list)
 	}

@@ -51,7 +51,7 @@ func TestSweep(t *testing.T) {
 		says         []string
 	}{
 		{"a step", "usual usual slow slow", 1, []string{
-			"FAIL: a regression after 8 rounds of 4 commits", "a step at {slow2}, whose parent is {usual1}",
+			"FAIL: the median latency is ", "after 8 rounds of 4 commits", "a step at {slow2}, whose parent is {usual1}",
 			"matrix bisect {usual1} {slow2} --repo", "{slow3} slow3 +",
 		}},
 		{"a commit that does not build", "usual broken slow slow", 1, []string{
@@ -143,7 +143,7 @@ func TestSweepOfFelix(t *testing.T) {
 		r.commit(c[0])
 	}
 	dir := filepath.Join(t.TempDir(), "s")
-	code, stdout, stderr := b.ab("sweep", "first..HEAD", "--gate", b.gateFile(oneCell), "--no-explain", "--session-dir", dir)
+	code, stdout, stderr := b.ab("sweep", "first..HEAD", "--gate", b.gateFile(oneCell), "--no-explain", "--session-dir", dir, "-v")
 	if code != 1 {
 		t.Fatalf("exit code %d, want 1:\n%s%s", code, stdout, stderr)
 	}

@@ -18,8 +18,8 @@ func TestWithinIsResumed(t *testing.T) {
 	args := strings.Fields("--no-report --within 20% --session s")
 	args = append(args, "--gate", b.gateFile(oneCell+noLooks))
 	b.stopped(syscall.SIGINT, append(args, twoBinaries(b)...)...)
-	b.want(3, `^p50 of head is .*, n=1: not known within 20 %\n`, "ab", "--resume", "s", "--no-report", "--budget", "1ns")
-	printed := b.want(0, `^p50 of head is .*\], n=10\nPASS`, "ab", "--resume", "s", "--no-report")
+	b.want(3, `^INCONCLUSIVE: .*the change is not yet known within 20 %\n(?s:.*) p50 .* 1  undecided`, "ab", "--resume", "s", "--no-report", "--budget", "1ns")
+	printed := b.want(0, `^PASS: the median latency is .*\]\n(?s:.*) after 10 pairs`, "ab", "--resume", "s", "--no-report")
 	if strings.Contains(printed, "by the noise so far") {
 		t.Errorf("a forecast from fewer than 10 pairs:\n%s", printed)
 	}

@@ -91,7 +91,7 @@ func (g *gateRun) String() string {
 	line := fmt.Sprintf("%-4s %3.0f s", g.Outcome, g.took.Seconds())
 	for _, m := range g.Metrics {
 		if m.Outcome == verdict.Fail && m.IsSoak() {
-			return fmt.Sprintf("%s  %s", line, m.Sentence())
+			return fmt.Sprintf("%s  %s", line, m.String())
 		} else if m.Outcome == verdict.Fail {
 			return fmt.Sprintf("%s  %s %+.0f %% in %s", line, m.Metric.Label(), 100*(m.Ratio-1), m.Case)
 		}

@@ -88,7 +88,10 @@ func (c *Comparison) wholeScreen() display.Screen {
 			remark("average", p.sentence())
 		}
 	}
-	s.Remarks = slices.Concat(s.Remarks, c.doubtRemarks(rows, len(rows)), c.leftOutRemarks(), c.missingRemarks(), c.caseNames().Remarks())
+	s.Remarks = slices.Concat(s.Remarks, c.doubtRemarks(rows, len(rows)), c.leftOutRemarks(), c.missingRemarks())
+	for _, f := range c.caseNames().Facts() {
+		remark("case", f.Text)
+	}
 	if c.Shared != "" {
 		remark("all cases", c.Shared)
 	}

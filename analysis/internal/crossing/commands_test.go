@@ -150,8 +150,8 @@ func measure(t *testing.T, x *gate.Experiment, servers ...*server) gate.Result {
 			continue
 		}
 		if result, wanted, _ := gate.Decide(x, g.Spec, records); len(wanted) == 0 {
-			if again := gate.Judge(x, g.Spec, records); verdicts.Of(again).Headline != verdicts.Of(result).Headline {
-				t.Errorf("the session has ended with %q, but its records give %q", verdicts.Of(result).Headline, verdicts.Of(again).Headline)
+			if again := gate.Judge(x, g.Spec, records); verdicts.Of(again).Headline().Text != verdicts.Of(result).Headline().Text {
+				t.Errorf("the session has ended with %q, but its records give %q", verdicts.Of(result).Headline().Text, verdicts.Of(again).Headline().Text)
 			}
 			return result
 		}
@@ -160,7 +160,7 @@ func measure(t *testing.T, x *gate.Experiment, servers ...*server) gate.Result {
 	return nil
 }
 
-func screen(r gate.Result) (int, string) { return r.ExitCode(), verdicts.Of(r).Screen.Text(false) }
+func screen(r gate.Result) (int, string) { return r.ExitCode(), verdicts.Of(r).Text(false) }
 
 func ab(t *testing.T, base, head *server) gate.Result { return measure(t, twoArms(), base, head) }
 

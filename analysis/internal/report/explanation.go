@@ -9,6 +9,7 @@ import (
 	"felix/analysis/internal/why"
 	"felix/internal/judge/explain"
 	"felix/internal/show/explained"
+	"felix/internal/show/verdicts"
 	"felix/internal/small/phrase"
 )
 
@@ -39,13 +40,19 @@ func (sr *Report) addChanges(p *Page) error {
 	if err != nil {
 		return err
 	}
+	if sr.result != nil && (p.Failure != nil || explained.Answer(changes, false) != nil && !changes.Cases[0].SystemsDiffer()) {
+		p.setTop(verdicts.Explained(sr.result, changes))
+		if p.Failure != nil {
+			p.Failure.addShares(changes)
+		}
+		return addFlames(p, changes)
+	}
 	sr.addChangedSettings(p, changes)
 	p.Explanation.Title = "What changed, and why"
 	paragraphs := explained.Paragraphs(changes)
-	if failed := p.Failure != nil; failed || sr.leadsWithCause(changes) {
-		const verbose = true
-		addCause(p, changes)
-		paragraphs = explained.Evidence(changes, failed, verbose)
+	if sr.leadsWithCause(changes) {
+		const failed, verbose = false, true
+		p.Cause, paragraphs = explained.Answer(changes, failed), explained.Evidence(changes, failed, verbose)
 	}
 	for _, paragraph := range paragraphs {
 		part := Part{Label: paragraph.Label}
@@ -57,16 +64,12 @@ func (sr *Report) addChanges(p *Page) error {
 	return addFlames(p, changes)
 }
 
-// leadsWithCause reports whether a page without a failure begins with the cause. That of a gate does unless it compares two
-// systems. That of two sessions, which has its stage already, does if a function is known.
+// leadsWithCause reports whether the page of two sessions, which has its stage already, begins with the cause: if a function is known.
 func (sr *Report) leadsWithCause(x *explain.Explanation) bool {
 	if len(x.Cases) == 0 {
 		return false
 	}
 	c := &x.Cases[0]
-	if len(sr.sessions) == 1 {
-		return !c.SystemsDiffer()
-	}
 	return sr.comparesTwoVersions() && (c.SiteIsCause() || c.Cause() != nil && c.Cause().Function != "")
 }
 

@@ -5,7 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
+
+	"felix/internal/show/doc"
 )
 
 // A detail is a part of a page that grows with the session, and of which the page can leave out some or all.
@@ -57,7 +58,6 @@ func (p *Page) fit(chartCSS string) (*Page, error) {
 
 // details lists those of p. Cutting them changes p, but nothing that p points to.
 func (p *Page) details() []detail {
-	const gatePrints, explainPrints = "analysis gate -v prints them all.", "analysis explain prints them all."
 	rows := listDetail("cases", "analysis table prints them all.", &p.Rows, plainSize)
 	cutRows := rows.cut
 	rows.size = func() int { return plainSize(p.Rows) / 2 } // the table matters most
@@ -70,19 +70,11 @@ func (p *Page) details() []detail {
 		listDetail("lists of trials", "analysis aggregate --runs FILE writes every trial.", &p.Trials, packedSize),
 		listDetail("time lines", "analysis report RUN shows that of any run.", &p.Runs, runsSize),
 		p.chartsDetail(),
-		listDetail("paragraphs of the explanation", explainPrints, &p.Explanation.Parts, plainSize),
+		listDetail("paragraphs of the explanation", "analysis explain prints them all.", &p.Explanation.Parts, plainSize),
 		listDetail("tables of effects", "analysis table prints them all.", &p.Effects, plainSize),
 		listDetail("reasons for the verdict", "They follow the verdict of the command that has measured the session.", &p.Reasons, plainSize),
 		listDetail("notes of the session", "Its session.json has them all.", &p.Notes, plainSize),
-		{
-			what: "lines of metrics, margins and tests", where: gatePrints,
-			count: func() int { return strings.Count(p.FullVerdict, "\n") },
-			size:  func() int { return len(p.FullVerdict) },
-			cut: func() {
-				lines := strings.SplitAfter(p.FullVerdict, "\n")
-				p.FullVerdict = strings.Join(lines[:(len(lines)-1)/2], "")
-			},
-		},
+		p.foldedDetail(),
 	}
 }
 
@@ -93,6 +85,20 @@ func listDetail[T any](what, where string, items *[]T, size func([]T) int) detai
 		count: func() int { return len(*items) },
 		size:  func() int { return size(*items) },
 		cut:   func() { *items = (*items)[:len(*items)*2/3] },
+	}
+}
+
+// foldedDetail returns a detail that loses the largest folded part of the verdict at a time.
+func (p *Page) foldedDetail() detail {
+	return detail{
+		what: "folded parts of the verdict", where: "-v prints them all.",
+		count: func() int { return len(p.Top.Folded()) },
+		size:  func() int { return len(p.Top.Folded().HTML()) },
+		cut: func() {
+			folded := p.Top.Folded()
+			slices.SortStableFunc(folded, func(a, b doc.Block) int { return len(doc.Document{a}.HTML()) - len(doc.Document{b}.HTML()) })
+			p.Top = slices.Concat(p.Top.Brief(), folded[:len(folded)-1])
+		},
 	}
 }
 

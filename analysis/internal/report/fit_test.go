@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/record/runrecord"
+	"felix/internal/show/doc"
 )
 
 // noiseOf returns a text that does not compress well.
@@ -54,7 +55,9 @@ func TestLargePageSaysWhatItLeavesOut(t *testing.T) {
 		{func(p *Page) { p.Effects = slices.Repeat([]Effects{{Title: large}}, 6) }, []string{"2 of 6 tables of effects"}},
 		{func(p *Page) { p.Reasons = slices.Repeat([]string{large}, 6) }, []string{"2 of 6 reasons for the verdict"}},
 		{func(p *Page) { p.Notes = slices.Repeat([]string{large}, 6) }, []string{"2 of 6 notes of the session"}},
-		{func(p *Page) { p.FullVerdict = strings.Repeat(large+"\n", 6) }, []string{"3 of 6 lines of metrics, margins and tests"}},
+		{func(p *Page) {
+			p.Top = slices.Repeat(doc.Document{doc.Details{Title: "All figures", Blocks: doc.Document{doc.Paragraph(large)}}}, 6)
+		}, []string{"2 of 6 folded parts of the verdict"}},
 	} {
 		t.Run(fmt.Sprint(tt.want), func(t *testing.T) {
 			p := &Page{Verdict: "the verdict", Charts: []Chart{{Wide: "a small chart"}}, Columns: []Column{{Text: "case"}}}

@@ -45,6 +45,7 @@ var pageTemplate = template.Must(template.New("page").Parse(pageText))
 // escaping the base64 data, styles and scripts.
 type templateData struct {
 	Page
+	TopHTML    template.HTML // Page.Top, which has escaped its text
 	Data       template.HTML // Page.Trials and Page.Runs, encoded by compressedJSON
 	RecordData template.HTML // the records that fit, encoded by packRecords
 	Colors     template.CSS  // the style sheet of the charts
@@ -86,6 +87,7 @@ func (p *Page) render(chartCSS, recordData string, numRecords int) ([]byte, erro
 	}
 	data := templateData{
 		Page:       *p,
+		TopHTML:    template.HTML(p.Top.HTML()),
 		Data:       template.HTML(scriptData),
 		RecordData: template.HTML(recordData),
 		Colors:     template.CSS(chartCSS),

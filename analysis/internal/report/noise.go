@@ -13,7 +13,9 @@ func (sr *Report) addHeavyNoise(p *Page) {
 	for _, s := range sr.sessions {
 		all = append(all, s.Cells...)
 	}
-	if text := heavyNoise(all); text != "" {
+	if text := heavyNoise(all); text != "" && p.Top != nil {
+		p.Trust = asSentence(text)
+	} else if text != "" {
 		p.Verdict += "; " + text
 	}
 }

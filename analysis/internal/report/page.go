@@ -3,9 +3,13 @@ package report
 import (
 	"html/template"
 	"iter"
+	"slices"
 
 	"felix/analysis/internal/chart"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/doc"
+	"felix/internal/show/explained"
+	"felix/internal/show/verdicts"
 )
 
 // Page is the content of a report. The fields are in display order.
@@ -15,15 +19,18 @@ type Page struct {
 
 	Measured string // the systems, and what all cases share
 
+	// Top is the document that the command has printed. It takes the place of Verdict, which then only names the tab.
+	Top doc.Document
+
 	// The summary at the top of the page.
-	Verdict string   // the result in a sentence
-	Tone    Tone     // whether the verdict is good or bad news
-	Cause   *Cause   // nil unless a change has been explained
-	Trust   string   // whether the verdict can be trusted, and why
-	Reasons []string // of a gate's verdict, or the results of --limit
-	Failure *Failure // nil unless a gate has failed a change
-	Profile *Profile // nil unless the page is of profiled runs
-	Leading []Chart  // the comparison of two sides, or the results of a grid by payload or by question
+	Verdict string                // the result in a sentence
+	Tone    Tone                  // whether the verdict is good or bad news
+	Cause   []explained.Paragraph // nil unless a change has been explained
+	Trust   string                // whether the verdict can be trusted, and why
+	Reasons []string              // outages, and the results of --limit
+	Failure *Failure              // nil unless a gate has failed a change
+	Profile *Profile              // nil unless the page is of profiled runs
+	Leading []Chart               // the comparison of two sides, or the results of a grid by payload or by question
 	Figures []Figure
 
 	// Folded is set if the summary has the whole finding. The effects, the explanation and the further charts then open on a click.
@@ -32,8 +39,7 @@ type Page struct {
 
 	Bottleneck []string // sentences; only for a single case or a capacity
 
-	Scope       []Fact // the commits that are compared, and what a gate has proved
-	FullVerdict string // as -v prints it
+	Scope []Fact // the commits that are compared
 
 	Standings *Standings // nil unless the session is a ranking
 	Effects   []Effects  // what the factors of a grid do
@@ -63,6 +69,16 @@ type Page struct {
 	// Records reads the records of the trials, most important first. Write embeds those that it has room for.
 	Records    iter.Seq2[*runrecord.Record, error]
 	NumRecords int
+}
+
+// setTop begins the page with d. The page draws its own charts.
+func (p *Page) setTop(d doc.Document) {
+	p.Top = slices.DeleteFunc(slices.Clone(d), func(b doc.Block) bool {
+		details, _ := b.(doc.Details)
+		_, isFigure := b.(doc.Figure)
+		return isFigure || details.Title == verdicts.ChartTitle
+	})
+	p.Verdict, p.Tone = d.Headline().Text, Tone(d.Headline().Tone)
 }
 
 // Tone says whether a figure or a verdict is good news.

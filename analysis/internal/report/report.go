@@ -15,6 +15,7 @@ import (
 	"felix/analysis/internal/view"
 	"felix/internal/cli"
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/gate"
 	"felix/internal/judge/suspect"
 	"felix/internal/record/store"
 	"felix/internal/small/phrase"
@@ -32,6 +33,7 @@ type Report struct {
 	// the versions that the session measured. For any other single session, it is empty.
 	comparisons []*compare.Comparison
 
+	result        gate.Result            // nil unless the report is of a gate; addVerdict sets it
 	investigation *suspect.Investigation // nil unless the report is of one
 }
 
@@ -247,8 +249,10 @@ func (sr *Report) addSummary(p *Page, pictures []chart.Picture, say load.Say) er
 		say("the limits are not shown: %v", err)
 	}
 	sr.addOutages(p)
-	sr.warnOfUnvaried(p)
-	sr.warnOfUnequalPromises(p)
+	if p.Top == nil {
+		sr.warnOfUnvaried(p)
+		sr.warnOfUnequalPromises(p)
+	}
 	for i := range p.Figures {
 		p.Figures[i].Case = sr.ownPart(p.Figures[i].Case)
 	}

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,11 +8,8 @@ import (
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/view"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/gate"
 	"felix/internal/judge/stat"
-	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
-	"felix/internal/show/verdicts"
 	"felix/internal/small/phrase"
 )
 
@@ -32,47 +28,6 @@ func (sr *Report) leadsWithChart() bool {
 	return hasTwoSides && slices.ContainsFunc(sr.comparisons[0].Rows, func(r compare.Row) bool {
 		return r.Enough && (r.Level.Within == 0 || r.Pairs >= stat.FewestPairs) // with fewer, a gate's intervals are very wide
 	})
-}
-
-// addServersVerdict puts the comparison of two servers at the top of the page. Its figures are the largest leads of both.
-func addServersVerdict(p *Page, t gate.TwoArms) {
-	p.Verdict = verdicts.Standing(t)
-	metrics := slices.Clone(t.Metrics)
-	slices.SortStableFunc(metrics, largestLeadFirst)
-	if len(metrics) > 0 {
-		leader := metrics[0].BeyondMargin()
-		isOthersLead := func(m verdict.MetricResult) bool { return m.ExceedsMargin() && m.BeyondMargin() != leader }
-		if i := slices.IndexFunc(metrics, isOthersLead); i > 1 {
-			metrics[1], metrics[i] = metrics[i], metrics[1]
-		}
-	}
-	names := verdicts.NamesOf(t.Verdict)
-	p.Figures = gateFigures(metrics, names)
-	for i := range p.Figures {
-		p.Figures[i].What = t.Sides.Head + ": " + p.Figures[i].What
-	}
-	p.Notes = slices.Concat(p.Notes, names.Wording(t.Sides).All(slices.Concat(t.Seen, t.Notes)))
-
-	if t.Faults.InHead() {
-		p.Tone = Bad
-	} else if figuresTellAll(t.Verdict) {
-		p.Reasons = nil
-		p.Trust = fmt.Sprintf("Judged from %d pairs of trials, measured close together.", t.Pairs)
-		if t.SystemsDiffer {
-			p.Tone = Plain
-		}
-	}
-}
-
-// largestLeadFirst orders significant differences before the others, and each group by size.
-func largestLeadFirst(a, b verdict.MetricResult) int {
-	switch first, second := a.Change, b.Change; {
-	case first.Significant == second.Significant:
-		return cmp.Compare(second.Size(), first.Size())
-	case first.Significant:
-		return -1
-	}
-	return 1
 }
 
 // addOrdersVerdict heads the page of a session that has run several systems through the same cases with their order.

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -133,9 +132,11 @@ func (sr *Report) addABVerdict(p *Page, say load.Say) error {
 	)
 	result, err := input.Judge(noResultsDir, sr.sessions[0].Session.Dir, savedGate, say)
 	if err == nil {
-		addGateResult(p, result)
-		addFailure(p, result)
-		p.Scope = append(sr.commitsOfArms(), p.Scope...)
+		sr.result, p.Scope = result, sr.commitsOfArms()
+		p.setTop(verdicts.Of(result))
+		if t, ok := result.(gate.TwoArms); ok && t.Outcome == verdict.Fail && !t.SystemsDiffer { // two systems are only compared
+			p.Failure = &Failure{}
+		}
 		return nil
 	}
 	if len(sr.comparisons) == 0 { // nothing to fall back to
@@ -185,7 +186,7 @@ func comparisonFigure(row *compare.Row) Figure {
 }
 
 // warnOfUnvaried names, right below the verdict, the conditions that differ although the user has not varied them. A ranking has
-// them among its reasons, and so has a gate that shows its reasons.
+// them among its reasons.
 func (sr *Report) warnOfUnvaried(p *Page) {
 	var sentences []string
 	switch first := sr.sessions[0]; {
@@ -220,154 +221,6 @@ func (sr *Report) warnOfUnequalPromises(p *Page) {
 		p.Verdict += runrecord.UnequalSuffix
 		p.Trust = differences + p.Trust
 	}
-}
-
-// addGateResult puts the outcome of a regression gate at the top of the HTML report. The gate judges
-// pairs of trials of two versions, base and head, or rounds of three or more versions, called arms.
-func addGateResult(p *Page, result gate.Result) {
-	outcome, _ := result.Why()
-	p.Verdict, p.Tone = outcomeHeadline(outcome)
-	if t, ok := gate.BaseAndHead(result); ok && outcome == verdict.Inconclusive {
-		if t.Faults.InHead() {
-			p.Verdict = "Not decided: head had a fault"
-		} else if t.Rest != nil {
-			p.Verdict = "Not decided: measuring has ended too soon"
-		}
-	}
-	screen := verdicts.Of(result).Screen
-	p.Reasons = screen.Reasons
-
-	addScope(p, result)
-
-	switch r := result.(type) {
-	case gate.TwoArms:
-		if r.Sides.Named() {
-			addServersVerdict(p, r)
-		} else {
-			addTwoArmDetails(p, r.Verdict)
-		}
-		if amounts := screen.Lead; len(amounts) == 1 {
-			p.Verdict = amounts[0] + ". " + p.Verdict
-		} else {
-			p.Reasons = slices.Concat(amounts, p.Reasons)
-		}
-	case gate.Sweep:
-		addTwoArmDetails(p, r.Verdict)
-		p.Trust = fmt.Sprintf("Head is the last commit, %s, and base the first, %s.",
-			r.Range.Commits[len(r.Range.Commits)-1].Arm, r.Range.Commits[0].Arm)
-		p.Reasons = screen.Reasons
-	case gate.ManyArms: // there is no head: every arm is compared with the first
-		if outcome == verdict.Fail && len(r.Arms) > 0 {
-			p.Verdict = "An arm is worse than " + r.Arms[0]
-		}
-	}
-}
-
-// addScope adds what the verdict speaks for, and all that its screen leaves out.
-func addScope(p *Page, result gate.Result) {
-	t, ok := gate.BaseAndHead(result)
-	if !ok {
-		return
-	}
-	if !t.SystemsDiffer { // whose page has all figures in its charts
-		p.FullVerdict = verdicts.Of(result).Screen.Text(true)
-	}
-	for _, r := range verdicts.Scope(t) {
-		if !r.Detail {
-			p.Scope = append(p.Scope, Fact{Name: r.Label, Value: r.Text})
-		}
-	}
-}
-
-func outcomeHeadline(outcome verdict.Outcome) (string, Tone) {
-	switch outcome {
-	case verdict.Pass:
-		return "No regression", Good
-	case verdict.Fail:
-		return "Head is worse", Bad
-	case verdict.Inconclusive:
-		return "Not decided: the pairs vary too much", Plain
-	case verdict.Continue:
-		return "Not decided yet", Plain
-	case verdict.CannotJudge:
-		return "The records cannot be judged", Plain
-	}
-	return "", Plain
-}
-
-// addTwoArmDetails adds the metrics in which base and head differ most, and the gate's notes. If a
-// metric failed, the verdict names the worst one.
-func addTwoArmDetails(p *Page, v *verdict.Verdict) {
-	onlyScouted := func(m verdict.MetricResult) bool { return m.Scouted && m.Outcome == verdict.Pass }
-	metrics := slices.DeleteFunc(slices.Clone(v.Metrics), onlyScouted)
-	if v.FailsOnlyLimits() {
-		broken := v.BrokenLimits()[0]
-		p.Verdict = "Head breaks the limit " + broken.Text
-		metrics = slices.DeleteFunc(metrics, func(m verdict.MetricResult) bool { return m.Case != broken.Case })
-	}
-	slices.SortStableFunc(metrics, failedThenLargestFirst)
-	p.Figures = append(p.Figures, gateFigures(metrics, verdicts.NamesOf(v))...)
-
-	anyFailed := len(metrics) > 0 && metrics[0].Outcome == verdict.Fail
-	if anyFailed {
-		p.Verdict = "Head is worse: " + metrics[0].Sentence()
-	} else if v.Outcome == verdict.Pass || v.Outcome == verdict.Inconclusive && !v.Faults.InHead() {
-		if i := slices.IndexFunc(metrics, func(m verdict.MetricResult) bool { return m.ExceedsMargin() }); i >= 0 && metrics[i].Finding() == contrast.Better {
-			p.Verdict += phrase.Either(v.Outcome == verdict.Pass, ", and ", ", but ") + metrics[i].Sentence()
-		}
-	}
-
-	notes := verdict.Wording{}.All(slices.Concat(v.BlindSpot(), v.Seen, v.Notes))
-	if figuresTellAll(v) { // so the notes take the place of the reasons
-		p.Reasons = nil
-		p.Trust = fmt.Sprintf("Judged from %d pairs of trials, measured close together.", v.Pairs)
-		for _, note := range notes {
-			p.Trust += " " + strings.ToUpper(note[:1]) + note[1:] + "."
-		}
-	} else {
-		p.Notes = slices.Concat(p.Notes, notes)
-	}
-}
-
-// figuresTellAll reports whether the gate's reasons would only repeat the verdict and the figures.
-func figuresTellAll(v *verdict.Verdict) bool {
-	metricFailed := slices.ContainsFunc(v.Metrics, func(m verdict.MetricResult) bool { return m.Outcome == verdict.Fail })
-	otherBlame := slices.ContainsFunc(v.Reasons, func(r verdict.Reason) bool {
-		return r.Code == verdict.CodeFault || r.Code == verdict.CodeBeyondLimit || r.Code == verdict.CodeSlowMode
-	})
-	return (v.Outcome == verdict.Pass || metricFailed) && !otherBlame
-}
-
-// failedThenLargestFirst orders failed metrics before the others, and each group by the size of the
-// change.
-func failedThenLargestFirst(a, b verdict.MetricResult) int {
-	aFailed := a.Outcome == verdict.Fail
-	bFailed := b.Outcome == verdict.Fail
-	switch {
-	case aFailed && !bFailed:
-		return -1
-	case bFailed && !aFailed:
-		return 1
-	}
-	return cmp.Compare(b.Size(), a.Size())
-}
-
-// gateFigures formats those of the first maxFigures metrics that have an interval as headline numbers.
-func gateFigures(metrics []verdict.MetricResult, names verdicts.CaseNames) []Figure {
-	var figures []Figure
-	for _, m := range metrics[:min(maxFigures, len(metrics))] {
-		if !m.HasInterval() {
-			continue
-		}
-		figures = append(figures, Figure{
-			What:     m.Metric.Info().PlainName,
-			Case:     names.Of(m.Case),
-			Value:    m.Words(),
-			Interval: fmt.Sprintf("interval %s, n=%d pairs", m.Span(), m.Pairs),
-			Tone:     toneOf(m.BeyondMargin()),
-		})
-	}
-	return figures
 }
 
 func toneOf(direction contrast.Finding) Tone {

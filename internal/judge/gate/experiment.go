@@ -371,7 +371,7 @@ func (x *Experiment) withNotes(v verdict.Verdict) TwoArms {
 		note("the latencydemo of head measured the broker of each arm; clients were not compared")
 	}
 	if x.BenchInBase {
-		note("base was built with the benchmark harness of head")
+		v.Notes = append(v.Notes, verdict.Reason{Code: verdict.CodeMethod}.Saying("base was built with the benchmark harness of head"))
 	}
 	if x.Unjudged != "" && v.Outcome == verdict.Pass {
 		v.Outcome, v.Reasons = verdict.Inconclusive, slices.Insert(v.Reasons, 0, verdict.Reason{}.Saying("%s", x.Unjudged))

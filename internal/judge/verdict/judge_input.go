@@ -41,7 +41,7 @@ func (j *judge) examineCases(allCases []pairing.PairedCase) (decided bool) {
 		return true
 	}
 	if slices.ContainsFunc(j.cases, func(e examinedCase) bool { return e.hasStints() }) {
-		j.Notes = append(j.Notes, Reason{}.Saying("servers stayed up for several pairs: tests, intervals and n count the pairs of one server process as one"))
+		j.Notes = append(j.Notes, Reason{Code: CodeMethod}.Saying("servers stayed up for several pairs: tests, intervals and n count the pairs of one server process as one"))
 	}
 	return j.checkComparable(s, j.cases)
 }

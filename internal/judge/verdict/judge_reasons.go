@@ -119,7 +119,7 @@ func (j *judge) addMetricReasons() {
 	worry := func(r *MetricResult) float64 { return math.Expm1(r.Harm()) / r.PassMargin }
 	slices.SortStableFunc(open, func(a, b *MetricResult) int { return cmp.Compare(worry(b), worry(a)) })
 	for _, r := range open {
-		j.Reasons = append(j.Reasons, r.why(CodeOpen))
+		j.Reasons = append(j.Reasons, r.why(CodeUndecided))
 	}
 }
 
@@ -127,7 +127,7 @@ func (j *judge) addMetricReasons() {
 func (r *MetricResult) why(code Code) Reason {
 	if code == CodeWorse {
 		return r.reason(code, fmt.Sprintf(": significantly more than %s (%s)", r.failsBeyond(), pText(r.PWorse)))
-	} else if code == CodeOpen {
+	} else if code == CodeUndecided {
 		return r.reason(code, ": "+r.whyOpen())
 	}
 	return r.reason(code, fmt.Sprintf(" (significant: %s)", pText(r.PBetter)))
@@ -174,7 +174,7 @@ func trialNotes(trials []armTrial) (notes []Reason) {
 			}
 		}
 		if affected > 0 {
-			notes = append(notes, Reason{}.Saying("%d of %d trials %s", affected, len(trials), warning.text))
+			notes = append(notes, Reason{Code: warning.code}.Saying("%d of %d trials %s", affected, len(trials), warning.text))
 		}
 	}
 	return notes
@@ -184,6 +184,7 @@ func trialNotes(trials []armTrial) (notes []Reason) {
 var trialWarnings = []struct {
 	text      string // continues "3 of 24 trials ..."
 	appliesTo func(armTrial) bool
+	code      Code
 }{
 	{
 		text:      "do not name their host",
@@ -196,6 +197,7 @@ var trialWarnings = []struct {
 	{
 		text:      "ran while other programs used the machine",
 		appliesTo: func(t armTrial) bool { return t.Host.Noisy() },
+		code:      CodeMethod, // both trials of a pair share the noise
 	},
 	{
 		text:      "were too short for a rate: they show how fast buffers fill",

@@ -147,7 +147,7 @@ func (v *Verdict) addLimitReasons() {
 		case r.Outcome == Fail && r.held != nil:
 			v.Reasons = append(v.Reasons, r.Reason(CodeBeyondLimit, ""))
 		case r.Outcome == Fail:
-			v.Reasons = append(v.Reasons, r.Reason(CodeBeyondLimit, " ("+pText(r.PBeyond)+")"))
+			v.Reasons = append(v.Reasons, r.Reason(CodeBeyondLimit, ""))
 		case r.Outcome == Inconclusive && v.Outcome == Inconclusive:
 			v.Reasons = append(v.Reasons, r.Reason(CodeOpen, ": neither significantly within the limit nor beyond it"))
 		case v.Outcome == Pass:

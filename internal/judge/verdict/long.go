@@ -125,13 +125,10 @@ func (r *MetricResult) soakWords() (format string, args []any) {
 	return "%s %s in %s and %s in %s", []any{what, unit.Text(r.Head), HeadSide, unit.Text(r.Base), BaseSide}
 }
 
-// Sentence puts the result into words without its case, as "the p50 is 35.4 % higher".
-func (r *MetricResult) Sentence() string {
-	if r.IsSoak() {
-		format, args := r.soakWords()
-		return Reason{}.Saying(format, args...).String()
-	}
-	return fmt.Sprintf("the %s is %s", r.Metric.Info().PlainName, r.Words())
+// SoakReason returns the figures of a metric that IsSoak, without its case.
+func (r *MetricResult) SoakReason() Reason {
+	format, args := r.soakWords()
+	return Reason{}.Saying(format, args...)
 }
 
 // worseAnywhere returns the share by which head is worse, or what a quiet machine would make of a metric that IsSoak, if that is more.

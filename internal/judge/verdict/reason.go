@@ -32,7 +32,8 @@ const (
 	CodeNotJudged               // a metric or a case was left out
 	CodeWorse                   // a metric is beyond its fail margin
 	CodeBetter                  // a metric is better by more than that
-	CodeOpen                    // a metric, a limit or a slow mode is undecided
+	CodeOpen                    // something else than a metric is undecided, such as a limit or a slow mode
+	CodeUndecided               // a metric is neither beyond its fail margin nor within its pass margin
 	CodePassed                  // all metrics are within their pass margins
 	CodeEnded                   // measuring ended before the gate had decided
 	CodeSlowMode                // head has more slow trials
@@ -40,6 +41,7 @@ const (
 	CodeWithinLimit             // head keeps a limit
 	CodeFault                   // head has faults
 	CodeMended                  // only base has faults
+	CodeMethod                  // a note on the measuring, which cannot change the outcome
 )
 
 // Saying returns r with its words, which follow the name of its case.

@@ -156,7 +156,7 @@ func (j *judge) concludeScouts() {
 	if unmeasured := j.unmeasuredScouts(); len(unmeasured) > 0 && j.Outcome == Inconclusive {
 		short := slices.DeleteFunc(slices.Clone(unmeasured), j.spec.IsLongCase)
 		if len(short) > 0 {
-			j.Reasons = append(j.Reasons, Reason{Code: CodeOpen}.Saying("%s had no pair", phrase.Count(len(short), "scout")))
+			j.Reasons = append(j.Reasons, Reason{Code: CodeOpen}.Saying("%s had no pair", phrase.Count(len(short), "sampled load")))
 		}
 		if len(short) < len(unmeasured) {
 			j.Reasons = append(j.Reasons, Reason{Code: CodeOpen}.Saying("the long case had no pair, so stalls and drift are not judged"))

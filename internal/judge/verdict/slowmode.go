@@ -25,8 +25,8 @@ type SlowModeResult struct {
 }
 
 func (r *SlowModeResult) reason(code Code) Reason {
-	return Reason{Code: code, Case: r.Case}.Saying("slow trials: %s %d of %d, %s %d of %d (%s)",
-		HeadSide, r.Head, r.N, BaseSide, r.Base, r.N, pText(r.P))
+	return Reason{Code: code, Case: r.Case}.Saying("slow trials: %s %d of %d, %s %d of %d",
+		HeadSide, r.Head, r.N, BaseSide, r.Base, r.N)
 }
 
 // suspects reports whether head has so many more slow trials that the case cannot pass.

@@ -79,8 +79,16 @@ func (d Details) empty() bool   { return len(d.Blocks.filled()) == 0 }
 func (d Document) filled() Document { return slices.DeleteFunc(slices.Clone(d), Block.empty) }
 
 // Brief returns a copy of d without its details.
-func (d Document) Brief() Document {
-	return slices.DeleteFunc(d.filled(), func(b Block) bool { _, is := b.(Details); return is })
+func (d Document) Brief() Document { return slices.DeleteFunc(d.filled(), isDetails) }
+
+// Folded returns only the details of d.
+func (d Document) Folded() Document {
+	return slices.DeleteFunc(d.filled(), func(b Block) bool { return !isDetails(b) })
+}
+
+func isDetails(b Block) bool {
+	_, is := b.(Details)
+	return is
 }
 
 // Headline returns the first headline of d, or the zero value.

@@ -21,6 +21,9 @@ const (
 	effectLabel   = "effect"
 )
 
+// LoadLabel heads the paragraph of an Answer whose first line is the key of the case.
+const LoadLabel = "load"
+
 // Answer returns what belongs right below a verdict: the cause, the load that differs most, and the next step. It is empty if
 // nothing has changed. If the verdict is a failure, the cause of an improvement is no answer either.
 func Answer(x *explain.Explanation, failed bool) []Paragraph {
@@ -36,7 +39,7 @@ func Answer(x *explain.Explanation, failed bool) []Paragraph {
 	if slices.ContainsFunc(c.Needs, func(n explain.Need) bool { return n.Needed != nil && *n.Needed }) {
 		load = append(load, "the regression needs "+needSentences(c)[0])
 	}
-	return withoutEmpty(append([]Paragraph{causeParagraph(c), {"load", load}}, nextParagraphs(x, c)...))
+	return withoutEmpty(append([]Paragraph{causeParagraph(c), {LoadLabel, load}}, nextParagraphs(x, c)...))
 }
 
 // Evidence returns the paragraphs that follow Answer(failed), and do not repeat it. Unless it is verbose, it leaves out side
@@ -64,6 +67,27 @@ func Evidence(x *explain.Explanation, failed, verbose bool) []Paragraph {
 		}
 	}
 	return withoutEmpty(all)
+}
+
+// Split divides the explanation of a verdict into what stands above its table, and the details. The former is the Answer with the
+// place of the change, and with the slower functions if the cause is none. Without an Answer, it is what the table does not say.
+func Split(x *explain.Explanation, failed bool) (brief, details []Paragraph) {
+	const verbose = true
+	brief = Answer(x, failed)
+	shown := []string{"where"}
+	if brief == nil {
+		shown = phrase.Each(Evidence(x, failed, !verbose), func(p Paragraph) string { return p.Label })
+	} else if c := x.Named(0); !c.SiteIsCause() && (c.Cause() == nil || c.Cause().Function == "") {
+		shown = append(shown, "code")
+	}
+	for _, p := range Evidence(x, failed, verbose) {
+		if slices.Contains(shown, p.Label) && p.Label != effectLabel && p.Label != comparedLabel {
+			brief = append(brief, p)
+		} else {
+			details = append(details, p)
+		}
+	}
+	return brief, details
 }
 
 func withoutEmpty(paragraphs []Paragraph) []Paragraph {

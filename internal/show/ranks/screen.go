@@ -68,11 +68,6 @@ func Screen(r *rank.Ranking) display.Screen {
 
 const maxUnequalLines = 3
 
-// Comment returns the headline, the reasons and the ranks in Markdown.
-func Comment(r *rank.Ranking) string {
-	return display.Screen{Headline: Headline(r), Reasons: Reasons(r), Table: table(r, Columns(r))}.Markdown()
-}
-
 // Remarks returns what belongs below the table.
 func Remarks(r *rank.Ranking) []display.Remark {
 	var remarks []display.Remark

@@ -4,54 +4,48 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
-	"felix/internal/judge/contrast"
 	"felix/internal/judge/verdict"
-	"felix/internal/show/display"
+	"felix/internal/show/doc"
 	"felix/internal/small/phrase"
 )
 
-// AAScreen lays out the result of an A/A run: the outcome, the noise of each metric, and the rate of false alarms.
-func AAScreen(r *verdict.AAResult, exitCode int, resumeCommand string) display.Screen {
+// AA lays out the result of an A/A run: the false alarms, and the noise of each metric.
+func AA(r *verdict.AAResult, resumeCommand string) doc.Document {
 	var gates []*verdict.Verdict
 	for i := range r.Gates {
 		gates = append(gates, &r.Gates[i])
 	}
-	names := NamesOf(gates...)
-	s := display.Screen{
-		Headline: fmt.Sprintf("A/A: %s (exit code %d)", strings.ToUpper(r.Outcome.String()), exitCode),
-		Passed:   r.Outcome == verdict.Pass,
-		Reasons:  names.Wording(contrast.Sides{}).All(r.Reasons),
-		Table:    display.Table{Header: []string{"metric", "sd of a pair", "change", "interval", "slot", "n"}},
-	}
-	tooFew := false
-	for i, noise := range r.Floors {
-		tooFew = tooFew || noise.Pairs < 2
-		s.Table.Rows = append(s.Table.Rows, display.Row{
-			Case: names.Of(noise.Case),
-			Columns: []string{noise.Metric.Label(), percentText(noise.SD), noise.Percent(),
-				intervalText(&noise), phrase.Either(r.Slots[i].HasInterval(), r.Slots[i].Interval(), "-"), strconv.Itoa(noise.Pairs)},
-			Weight: float64(noise.SD),
-		})
-	}
-	if len(r.Gates) == 1 {
-		ofLong := r.Gates[0]
-		ofLong.Scouts = slices.DeleteFunc(slices.Clone(ofLong.Scouts), func(s verdict.Scout) bool { return s.Lasts == 0 })
-		s.Remarks = append(scoutRemarks(&ofLong, nil), restRemarks(ofLong.Rest, resumeCommand)...)
-	}
+	s := &summary{names: NamesOf(gates...)}
+	headline := doc.Headline{Text: "A/A: " + outcomeWords[r.Outcome], Tone: outcomeTones[r.Outcome]}
+	var facts, method doc.Facts
 	if r.Judged > 0 {
-		s.Remarks = append(s.Remarks, display.Remark{Label: "false fails", Text: fmt.Sprintf(
-			"%d of %d gates, 95 %% interval [%s, %s] (Clopper-Pearson)",
-			r.FalseFails, r.Judged, percentText(r.Rate.Low), percentText(r.Rate.High))})
+		headline.Text += fmt.Sprintf(": %d of %s raised a false alarm", r.FalseFails, phrase.Count(r.Judged, "gate"))
+		facts = doc.Facts{{Label: "fail rate", Text: fmt.Sprintf("between %s and %s (95 %% interval)", percentText(r.Rate.Low), percentText(r.Rate.High))}}
 	}
-	if slices.ContainsFunc(r.Slots, func(slot verdict.MetricResult) bool { return slot.HasInterval() }) {
-		s.Remarks = append(s.Remarks, display.Remark{Label: "slot",
-			Text: "interval of the change from the first trial of a pair to the second"})
+	caveats := phrase.Distinct(s.words().All(r.Reasons))
+	if len(gates) == 1 {
+		p := part{Verdict: gates[0]}
+		caveats = append(caveats, s.words().All(slices.DeleteFunc(leftOut(p, r.Outcome), isDetail))...)
+		facts, method = append(facts, restFacts(p.Rest, resumeCommand)...), longFacts(p)
 	}
-	if tooFew {
-		s.Remarks = append(s.Remarks, display.Remark{Label: "note", Text: "at least two pairs are needed to measure noise"})
+	noise := doc.Table{Columns: []doc.Column{
+		{Heading: "load"}, {Heading: "figure"}, {Heading: "sd of a pair", Right: true}, {Heading: "change", Right: true},
+		{Heading: "interval"}, {Heading: "n", Right: true},
+	}}
+	order := doc.Table{Title: "the change from the first trial of a pair to the second", Columns: []doc.Column{{Heading: "load"}, {Heading: "figure"}, {Heading: "interval"}}}
+	for i, m := range r.Floors {
+		load := s.names.Of(m.Case)
+		noise.Rows = append(noise.Rows, []string{load, m.Metric.Label(), percentText(m.SD), m.Percent(), intervalText(&m), strconv.Itoa(m.Pairs)})
+		if r.Slots[i].HasInterval() {
+			order.Rows = append(order.Rows, []string{load, m.Metric.Label(), r.Slots[i].Interval()})
+		}
 	}
-	s.Remarks = append(s.Remarks, names.Remarks()...)
-	return s
+	if slices.ContainsFunc(r.Floors, func(m verdict.MetricResult) bool { return m.Pairs < 2 }) {
+		caveats = append(caveats, "at least two pairs are needed to measure noise")
+	}
+	return doc.Document{
+		headline, doc.List(caveats), noise, facts,
+		doc.Details{Title: "What was measured", Blocks: doc.Document{slices.Concat(method, s.names.Facts()), order}},
+	}
 }

@@ -1,107 +1,66 @@
 package verdicts
 
 import (
-	"cmp"
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 
-	"felix/internal/judge/gate"
 	"felix/internal/judge/verdict"
 	"felix/internal/show/display"
+	"felix/internal/show/doc"
+	"felix/internal/small/phrase"
 )
 
 const (
-	axisWidth    = 41 // in characters; odd, so that "no difference" is the centre column
-	maxChartRows = 8
-	marginMark   = '┊'
+	axisWidth  = 41 // in characters; odd, so that "no difference" is the centre column
+	marginMark = '┊'
 )
 
-// textChart draws how much worse head is than base:
+// ChartTitle is that of the details which hold the chart.
+const ChartTitle = "Chart"
+
+// chart draws how much worse head is than base:
 //
 //	             ← head is better    │     head is worse →
-//	payload=4096
+//	batches of 4 KiB
 //	  delivered                      │   ┊          ──●──   20.0 % lower
 //	             ┊ the gate fails if head is significantly worse than this
 //
-// Each metric gets a row, with a dot for the estimate and a line for its confidence interval.
-// The chart is text because GitHub summaries show only publicly hosted images. It is "" if no metric
-// has an interval.
-func textChart(all []verdict.MetricResult, failMargin float64, names CaseNames) string {
-	metrics, omitted := chartedMetrics(all)
-	if len(metrics) == 0 {
-		return ""
-	}
-	labelWidth := widestLabel(metrics)
-	var b strings.Builder
-	writeLine := func(label, text string) { fmt.Fprintf(&b, "  %-*s  %s\n", labelWidth, label, text) }
-
-	writeLine("", axisHeading("head is better", "head is worse"))
-	axis := newAxis(metrics, failMargin)
-	for i := range metrics {
-		m := &metrics[i]
-		for _, line := range caseHeading(metrics, i, names) {
-			fmt.Fprintln(&b, line)
+// Each figure with an interval gets a row, with a dot for the estimate and a line for the interval. The chart is text because
+// GitHub's summaries show only publicly hosted images. Several arms have none.
+func (s *summary) chart(figures []figure) doc.Figure {
+	var metrics []verdict.MetricResult
+	labelWidth := 0
+	for _, f := range figures {
+		if f.HasInterval() && f.IsJudged() {
+			metrics, labelWidth = append(metrics, *f.MetricResult), max(labelWidth, len(f.Metric.Label()))
 		}
-		writeLine(m.Metric.Label(), axis.draw(m)+"  "+m.Words())
 	}
-	writeLine("", "┊ the gate fails if head is significantly worse than this")
-	if omitted > 0 {
-		writeLine("", fmt.Sprintf("%d metrics are left out, which are less bad", omitted))
-	}
-	return b.String()
-}
-
-// sidesChart draws who is ahead in each metric. Of many metrics, it takes the largest leads of each side:
-//
-//	          ← redis is better   │    nats is better →
-//	p50                           │      ──●──           20.0 % higher
-func sidesChart(t gate.TwoArms, metrics []verdict.MetricResult, names CaseNames) []string {
-	all := withInterval(metrics)
-	if len(all) == 0 {
+	if len(metrics) == 0 || len(s.parts) > 1 {
 		return nil
 	}
-	shown := all
-	if len(all) > maxChartRows {
-		shown = slices.Clone(all)
-		slices.SortStableFunc(shown, func(a, b verdict.MetricResult) int { return cmp.Compare(a.Harm(), b.Harm()) })
-		shown = slices.Delete(shown, maxChartRows/2, len(shown)-maxChartRows/2)
-	}
-	labelWidth := widestLabel(shown)
-	left, right := t.Sides.Head+" is better", t.Sides.Base+" is better"
+	line := func(label, text string) string { return fmt.Sprintf("  %-*s  %s", labelWidth, label, text) }
+	base, head := s.sides.Words()
+	left, right := head+" is better", phrase.Either(s.sides.Named(), base+" is better", head+" is worse")
 	if max(len(left), len(right)) > axisWidth/2-len("< ") {
 		left, right = "better", "worse" // the headline says of whom
 	}
-	lines := []string{fmt.Sprintf("  %*s  %s", labelWidth, "", axisHeading(left, right))}
-	axis := newAxis(shown, t.FailMargin)
-	for i := range shown {
-		m := &shown[i]
-		lines = append(lines, caseHeading(shown, i, names)...)
-		drawn := strings.ReplaceAll(axis.draw(m), string(marginMark), " ")
-		lines = append(lines, fmt.Sprintf("  %-*s  %s  %s", labelWidth, m.Metric.Label(), drawn, m.Words()))
+	lines, axis := doc.Figure{line("", axisHeading(left, right))}, newAxis(metrics, s.parts[0].FailMargin)
+	for i := range metrics {
+		m := &metrics[i]
+		if len(s.names) > 1 && (i == 0 || m.Case != metrics[i-1].Case) {
+			lines = append(lines, display.Wrap(s.names.Of(m.Case), display.Width(), "    ")...)
+		}
+		drawn := axis.draw(m)
+		if s.systemsDiffer {
+			drawn = strings.ReplaceAll(drawn, string(marginMark), " ")
+		}
+		lines = append(lines, line(m.Metric.Label(), drawn+"  "+m.Words()))
 	}
-	if len(shown) < len(all) {
-		lines = append(lines, fmt.Sprintf("These are the %d best and the %d worst of %d figures.", maxChartRows/2, maxChartRows/2, len(all)))
+	if s.systemsDiffer {
+		return lines
 	}
-	return lines
-}
-
-// chartedMetrics returns the metrics that have a confidence interval. If there are too many, it
-// returns only the worst, and the number omitted.
-func chartedMetrics(all []verdict.MetricResult) (metrics []verdict.MetricResult, omitted int) {
-	metrics = withInterval(all)
-	if len(metrics) <= maxChartRows {
-		return metrics, 0
-	}
-	worstFirst := func(a, b verdict.MetricResult) int { return cmp.Compare(b.Harm(), a.Harm()) }
-	slices.SortStableFunc(metrics, worstFirst)
-	return metrics[:maxChartRows], len(metrics) - maxChartRows
-}
-
-// withInterval returns a copy of metrics without those that have too few measurements for an interval.
-func withInterval(metrics []verdict.MetricResult) []verdict.MetricResult {
-	return slices.DeleteFunc(slices.Clone(metrics), func(m verdict.MetricResult) bool { return !m.HasInterval() })
+	return append(lines, line("", "┊ the gate fails if "+head+" is significantly worse than this"))
 }
 
 // axisHeading says what the two halves of the axis mean.
@@ -153,19 +112,4 @@ func (a chartAxis) draw(m *verdict.MetricResult) string {
 	}
 	row[a.column(m.Harm())] = '●'
 	return string(row)
-}
-
-func widestLabel(rows []verdict.MetricResult) (width int) {
-	for i := range rows {
-		width = max(width, len(rows[i].Metric.Label()))
-	}
-	return width
-}
-
-// caseHeading returns the name of the case that begins with row i, if one does. A single case needs no name.
-func caseHeading(rows []verdict.MetricResult, i int, names CaseNames) []string {
-	if len(names) < 2 || i > 0 && rows[i].Case == rows[i-1].Case {
-		return nil
-	}
-	return display.Wrap(names.Of(rows[i].Case), display.Width(), "    ")
 }

@@ -7,42 +7,30 @@ import (
 
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/contrast"
+	"felix/internal/judge/evidence"
 	"felix/internal/judge/verdict"
-	"felix/internal/show/display"
+	"felix/internal/show/doc"
+	"felix/internal/small/phrase"
 )
 
-// CaseNames maps the full names of cases to short ones, which only tell the cases apart.
+// CaseNames maps the keys of cases to the plain names of their loads.
 type CaseNames map[string]string
 
-// NamesOf returns the names of all cases that the verdicts mention. A scout has the name that its grid gives it.
+// NamesOf returns the names of all cases that the verdicts mention.
 func NamesOf(verdicts ...*verdict.Verdict) CaseNames {
-	var full []string
-	scouts := map[string]string{}
+	var keys []string
 	for _, v := range verdicts {
-		for _, s := range v.Scouts {
-			if s.Case != "" {
-				scouts[s.Case] = s.Name
-			}
-		}
-		for _, m := range slices.Concat(v.Metrics, v.Shown) {
-			full = append(full, m.Case)
-		}
-		for i := range v.Dropped {
-			full = append(full, v.Dropped[i].Case)
-		}
-		for i := range v.Anomalies {
-			full = append(full, v.Anomalies[i].Case)
-		}
-		for i := range v.Faults {
-			full = append(full, v.Faults[i].Case)
-		}
+		keys = slices.Concat(keys,
+			phrase.Each(v.Figures(), func(m verdict.MetricResult) string { return m.Case }),
+			phrase.Each(v.Scouts, func(s verdict.Scout) string { return s.Case }),
+			phrase.Each(v.Dropped, func(d verdict.CaseDrops) string { return d.Case }),
+			phrase.Each(v.Anomalies, func(s evidence.Shares) string { return s.Case }),
+			phrase.Each(v.Faults, func(f verdict.Fault) string { return f.Case }))
 	}
-	names := bycase.ShortestNames(slices.DeleteFunc(full, func(name string) bool { return scouts[name] != "" }))
-	maps.Copy(names, scouts)
-	return names
+	return bycase.PlainNames(slices.DeleteFunc(keys, func(key string) bool { return key == "" }))
 }
 
-// Of returns the short name of a case.
+// Of returns the plain name of a case.
 func (n CaseNames) Of(full string) string { return cmp.Or(n[full], full) }
 
 // Wording words reasons with these names, and with those of the sides if they have any.
@@ -50,13 +38,12 @@ func (n CaseNames) Wording(sides contrast.Sides) verdict.Wording {
 	return verdict.Wording{Cases: n, Sides: sides}
 }
 
-// Remarks returns, as details, what each short name stands for.
-func (n CaseNames) Remarks() []display.Remark {
-	var remarks []display.Remark
-	for _, full := range slices.Sorted(maps.Keys(n)) {
-		if n[full] != full {
-			remarks = append(remarks, display.Remark{Label: "case", Text: n[full] + ": " + full, Detail: true})
+// Facts returns what each name stands for.
+func (n CaseNames) Facts() (facts doc.Facts) {
+	for _, key := range slices.Sorted(maps.Keys(n)) {
+		if n[key] != key {
+			facts = append(facts, doc.Fact{Label: "load", Text: n[key] + ": " + key})
 		}
 	}
-	return remarks
+	return facts
 }

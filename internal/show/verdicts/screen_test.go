@@ -3,6 +3,7 @@ package verdicts_test
 import (
 	"fmt"
 	"math"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -18,16 +19,17 @@ import (
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
-	"felix/internal/show/display"
+	"felix/internal/show/doc"
 	"felix/internal/show/explained"
 	"felix/internal/show/verdicts"
+	"felix/internal/testkit/displaytest"
 	"felix/internal/testkit/pairtest"
 )
 
 // passOf returns a pass with four metrics in each case, an improvement, a limit and many notes.
 func passOf(cases []string) *verdict.Verdict {
 	v := &verdict.Verdict{Outcome: verdict.Pass, Pairs: 16, Level: 0.0167, FailMargin: 0.05,
-		Reasons: about("", "all 16 metrics are significantly within their pass margins, each at level 0.05")}
+		Reasons: []verdict.Reason{verdict.Reason{Code: verdict.CodePassed}.Saying("all 16 metrics are within their margins, each at level 0.05")}}
 	for i, c := range cases {
 		first := metric(c, runrecord.P50, 390655, 1.01, verdict.Pass)
 		second := metric(c, runrecord.P99, 2101247, 0.88, verdict.Pass)
@@ -38,7 +40,7 @@ func passOf(cases []string) *verdict.Verdict {
 		}
 		v.Metrics = append(v.Metrics, first, second, metric(c, runrecord.PeakRSSBytes, 25e6, 1, verdict.Pass),
 			metric(c, runrecord.AllocBytesPerDelivery, 410, 1, verdict.Pass))
-		v.Shown = append(v.Shown, metric(c, runrecord.MaxLatency, 4e9, 40, verdict.CannotJudge))
+		v.Shown = append(v.Shown, unjudged(metric(c, runrecord.MaxLatency, 4e9, 40, verdict.CannotJudge)))
 		v.Notes = append(v.Notes, about(c, "%s: no trial measured it", runrecord.P90)...)
 	}
 	v.Metrics[1].Improved, v.Metrics[1].Significant = true, true
@@ -64,14 +66,27 @@ func wantFit(t *testing.T, text string) {
 	}
 }
 
+// privateWords would need the manual, or belong under -v.
+var privateWords = regexp.MustCompile(`scout|\bstarts\b|own delays|quotable|awake=|waits=|\bp[=<]0|\blevel 0|pass margin`)
+
+// wantScreen checks a verdict as it is without -v.
+func wantScreen(t *testing.T, d doc.Document) {
+	t.Helper()
+	text := d.Text(false)
+	if strings.Count(text, "\n") > doc.MaxLines || privateWords.MatchString(text) {
+		t.Errorf("over %d lines, or with the private word %q:\n%s", doc.MaxLines, privateWords.FindString(text), text)
+	}
+	wantFit(t, text)
+}
+
 func TestBriefVerdicts(t *testing.T) {
-	const repeat, slowTrials = "matrix ab main --case 'ci-latency fanout=1'", "slow trials: head 2 of 9"
+	const repeat, slowTrials = "matrix ab main --case 'lone messages'", "slow trials: head 2 of 9"
 	undecided := func(v *verdict.Verdict) {
 		v.Outcome, v.Reasons = verdict.Inconclusive, nil
 		for i := range v.Metrics {
 			m := &v.Metrics[i]
 			m.Outcome, m.Improved, m.Significant = verdict.Inconclusive, false, false
-			v.Reasons = append(v.Reasons, verdict.Reason{Code: verdict.CodeOpen, Case: m.Case, Metric: m.Metric}.Saying("is open"))
+			v.Reasons = append(v.Reasons, verdict.Reason{Code: verdict.CodeUndecided, Case: m.Case, Metric: m.Metric}.Saying("is open"))
 		}
 		v.Reasons = append(v.Reasons, verdict.Reason{Code: verdict.CodeOpen}.Saying(slowTrials))
 	}
@@ -80,13 +95,9 @@ func TestBriefVerdicts(t *testing.T) {
 		change     func(*gate.TwoArms)
 		rows, says []string
 	}{
-		{"pass", func(r *gate.TwoArms) {
-			r.Metrics[5].Guard, r.Metrics[5].High, r.Seen = true, 1.9, about("", slowTrials)
-		}, []string{"better"}, []string{
-			"better by more than the margin in 1 metric", "4 cases: latency, throughput", "-12.0 % [-14.6, -9.4]", "delivered -1.0 %", "-4.0, +2.0", slowTrials,
-			"p99 of payload=256 fanout=10", "5ms holds in 1 case: 2000 us",
-		}},
-		{"inconclusive", func(r *gate.TwoArms) { undecided(r.Verdict) }, nil, []string{"and 13 more undecided", slowTrials}},
+		{"pass", func(r *gate.TwoArms) { r.Seen = about("", slowTrials) }, []string{"better", "within 5 %", "within 5 %", "within 5 %", "within 5 %"},
+			[]string{"PASS: the p99 latency is 12.0 % lower with 256 B messages", "[-14.6, -9.4]", slowTrials, "5ms holds in 1 load: 2000 us"}},
+		{"inconclusive", func(r *gate.TwoArms) { undecided(r.Verdict) }, slices.Repeat([]string{"undecided"}, 10), []string{"and 15 more", slowTrials}},
 		{"fail", func(r *gate.TwoArms) {
 			undecided(r.Verdict)
 			r.Outcome, r.Metrics[0].Outcome, r.Reasons, r.RepeatCommand = verdict.Fail, verdict.Fail, about("", "is worse"), repeat
@@ -94,24 +105,17 @@ func TestBriefVerdicts(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			result := gate.TwoArms{Verdict: passOf(defaultCases)}
-			result.Covered = []string{"latency", "throughput"}
 			tt.change(&result)
-			report := verdicts.Of(result)
-			if diff := cmp.Diff(tt.rows, resultsIn(report.Screen.Text(false))); diff != "" {
+			d := verdicts.Of(result)
+			wantScreen(t, d)
+			if diff := cmp.Diff(tt.rows, resultsIn(d.Text(false))); diff != "" {
 				t.Errorf("rows (-want +got):\n%s", diff)
 			}
-			for _, text := range []string{report.Screen.Text(false), report.Comment} {
-				for _, want := range tt.says {
-					if !strings.Contains(text, want) {
-						t.Errorf("no %q in:\n%s", want, text)
-					}
-				}
-				if strings.Contains(text, "passes if") || strings.Contains(text, "proved") != (result.Outcome == verdict.Pass) {
-					t.Errorf("want no margins, and a proof only with a pass:\n%s", text)
-				}
-			}
-			if all := report.Screen.Text(true); len(resultsIn(all)) != 16 || !strings.Contains(all, "p99 +20.0 %") || !strings.Contains(all, "p99 +30.0 %") {
-				t.Errorf("want all 16 rows and the margins with -v:\n%s", all)
+			wantAll(t, d.Text(false), tt.says...)
+			wantAll(t, verdicts.Comment(d).Markdown(), tt.says...)
+			_, all, _ := strings.Cut(d.Text(true), "All figures:")
+			if len(resultsIn(all)) != 20 || !regexp.MustCompile(`p99 .*\+20.0 % +\+30.0 %`).MatchString(all) {
+				t.Errorf("want all 20 rows and the margins with -v:\n%s", all)
 			}
 		})
 	}
@@ -119,10 +123,28 @@ func TestBriefVerdicts(t *testing.T) {
 
 // resultsIn returns the last column of the rows of a verdict.
 func resultsIn(text string) (results []string) {
-	for _, row := range regexp.MustCompile(`(?m)^(?:.*\] +\d+ +)(pass|better|FAIL|undecided|guard holds)$`).FindAllStringSubmatch(text, -1) {
+	for _, row := range regexp.MustCompile(`(?m)\] +\d+  (\w.*)$`).FindAllStringSubmatch(text, -1) {
 		results = append(results, row[1])
 	}
 	return results
+}
+
+func TestStoredVerdictsFitAScreen(t *testing.T) {
+	var files []string
+	for _, dir := range []string{"testdata", "../../judge/gate/testdata", "../../../results/reference", "../../../analysis/testdata"} {
+		found, err := filepath.Glob(dir + "/*/ab.json")
+		if err != nil || len(found) == 0 {
+			t.Fatalf("no session in %s: %v", dir, err)
+		}
+		files = append(files, found...)
+	}
+	for _, file := range files {
+		_, result := judgedSession(t, filepath.Dir(file))
+		wantScreen(t, verdicts.Of(result))
+		if text := displaytest.At(t, 80, func() string { return verdicts.Of(result).Text(false) }); strings.Count(text, "\n") > doc.MaxLines {
+			t.Errorf("%s at 80 columns:\n%s", file, text)
+		}
+	}
 }
 
 // A sustained rate passes by the busy time, which can be unchanged while the rate itself is a little lower.
@@ -140,13 +162,14 @@ func TestBoundHoldsItsEstimate(t *testing.T) {
 	}
 }
 
-func TestScreenLimits(t *testing.T) {
-	numbered := func(n int, format string) (cases []string) {
-		for i := range n {
-			cases = append(cases, fmt.Sprintf(format, i))
-		}
-		return cases
+func numbered(n int, format string) (cases []string) {
+	for i := range n {
+		cases = append(cases, fmt.Sprintf(format, i))
 	}
+	return cases
+}
+
+func TestScreenLimits(t *testing.T) {
 	long := strings.Repeat("x", 250)
 	for name, cases := range map[string][]string{
 		"default":       defaultCases,
@@ -162,25 +185,25 @@ func TestScreenLimits(t *testing.T) {
 			c := verdict.Comparison{A: "before", B: long, Verdict: *v}
 			aa.Floors, aa.Slots = v.Metrics, v.Metrics
 			arms.Comparisons = []verdict.Comparison{c, c, c}
-			for _, s := range []display.Screen{verdicts.Of(gate.TwoArms{Verdict: v}).Screen, verdicts.Of(gate.ManyArms{ArmsVerdict: &arms}).Screen, verdicts.AAScreen(&aa, 0, "")} {
-				text, verbose := s.Text(false), s.Text(true)
-				wantFit(t, text+verbose)
-				if lines := strings.Count(text, "\n"); lines > 25 || !tableRow.MatchString(text) {
-					t.Errorf("a pass of %d lines, want at most 25 with a table:\n%s", lines, text)
+			for _, d := range []doc.Document{verdicts.Of(gate.TwoArms{Verdict: v}), verdicts.Of(gate.ManyArms{ArmsVerdict: &arms}), verdicts.AA(&aa, "")} {
+				wantScreen(t, d)
+				wantFit(t, d.Text(true))
+				if !tableRow.MatchString(d.Text(false)) {
+					t.Errorf("a pass without a table:\n%s", d.Text(false))
 				}
-				if rows := len(tableRow.FindAllString(verbose, -1)); rows < len(s.Table.Rows) {
-					t.Errorf("-v has %d of %d rows", rows, len(s.Table.Rows))
+				if rows := len(tableRow.FindAllString(d.Text(true), -1)); rows < len(v.Metrics) {
+					t.Errorf("-v has %d of %d rows", rows, len(v.Metrics))
 				}
 			}
-			_, chart, _ := strings.Cut(verdicts.Of(gate.TwoArms{Verdict: v}).Comment, "```")
+			_, chart, _ := strings.Cut(verdicts.Comment(verdicts.Of(gate.TwoArms{Verdict: v})).Markdown(), "```")
 			wantFit(t, chart)
 
 			// A failure is the first row.
 			last := &v.Metrics[len(v.Metrics)-1]
 			v.Outcome, last.Outcome, v.Reasons = verdict.Fail, verdict.Fail, about(last.Case, "is worse")
-			text := verdicts.Of(gate.TwoArms{Verdict: v}).Screen.Text(false)
-			wantFit(t, text)
-			if failed := strings.Index(text, "  FAIL\n"); failed < 0 || strings.Contains(text[:failed], "  pass\n") {
+			text := verdicts.Of(gate.TwoArms{Verdict: v}).Text(false)
+			wantScreen(t, verdicts.Of(gate.TwoArms{Verdict: v}))
+			if failed := strings.Index(text, "  FAIL\n"); failed < 0 || len(resultsIn(text[:failed])) > 0 {
 				t.Errorf("the failed row is not the first in:\n%s", text)
 			}
 		})
@@ -212,38 +235,22 @@ func TestOneFigureForOneEffect(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var why, md strings.Builder
+	var why strings.Builder
 	if err := explained.Of(explanation).WriteText(&why); err != nil {
 		t.Fatal(err)
 	}
-	if err := verdicts.Of(result).WriteMarkdown(&md); err != nil {
-		t.Fatal(err)
-	}
-	wantFit(t, verdicts.Of(result).Screen.Text(true)+why.String())
-	for _, text := range []string{verdicts.Of(result).Screen.Text(false), verdicts.Of(result).Screen.Text(true), why.String(), md.String()} {
-		if !strings.Contains(text, "delivered is 68.6 % lower [") || regexp.MustCompile(`218(\.\d)? %|% worse`).MatchString(text) {
+	wantFit(t, verdicts.Of(result).Text(true)+why.String())
+	for _, text := range []string{verdicts.Of(result).Text(false), verdicts.Of(result).Text(true), why.String(), verdicts.Of(result).Markdown()} {
+		if !strings.Contains(text, " is 68.6 % lower") || regexp.MustCompile(`218(\.\d)? %|% worse`).MatchString(text) {
 			t.Errorf("want the rate as 68.6 %% lower, and in no other way:\n%s", text)
 		}
-	}
-}
-
-// The remarks that end the page were also among the folded ones.
-func TestMarkdownEndsWithItsRemarksOnce(t *testing.T) {
-	r := verdicts.Of(gate.TwoArms{Verdict: passOf(defaultCases)})
-	r.Screen.Closing = []display.Remark{{Label: "repeat", Text: "matrix ab", Command: true}, {Label: "to accept", Text: "many", Detail: true}}
-	var md strings.Builder
-	if err := r.WriteMarkdown(&md); err != nil {
-		t.Fatal(err)
-	}
-	if got := []int{strings.Count(md.String(), "**repeat**"), strings.Count(md.String(), "**to accept**")}; !slices.Equal(got, []int{1, 1}) {
-		t.Errorf("the remarks stand %v times in:\n%s", got, &md)
 	}
 }
 
 // Three pairs have a range, but no interval.
 func TestScreenHasNoIntervalOfTooFewPairs(t *testing.T) {
 	v := new(verdict.Gate(verdict.Spec{}, pairtest.Shifted(3, 0, pairtest.LatencyCase).Cases))
-	if text := verdicts.Of(gate.TwoArms{Verdict: v}).Screen.Text(true); strings.Contains(text, "  [") || !strings.Contains(text, "too few pairs") {
+	if text := verdicts.Of(gate.TwoArms{Verdict: v}).Text(true); strings.Contains(text, "  [") || !strings.Contains(text, "too few pairs") {
 		t.Errorf("the verdict:\n%s", text)
 	}
 }
@@ -261,14 +268,14 @@ func TestRowsPrintTheBoundThatDecided(t *testing.T) {
 		metric, side, result string
 		from, to             float64 // the margin and the true change, in per cent
 	}{
-		{noisyLongSlices, "sustained", "above", "pass", -16.7, 0},
-		{pairtest.Shifted(6, 0, pairtest.LatencyCase), "p50", "below", "pass", 0, 10},
+		{noisyLongSlices, "sustained", "above", "(pass|within)", -16.7, 0},
+		{pairtest.Shifted(6, 0, pairtest.LatencyCase), "p50", "below", "within", 0, 10},
 		{pairtest.Shifted(5, math.Ln2, pairtest.LatencyCase), "p50", "above", "FAIL", 5, 100},
 		{pairtest.Shifted(5, math.Ln2, pairtest.ThroughputCase), "delivered", "below", "FAIL", -50, -4.8},
 		{pairtest.Shifted(6, -math.Ln2, pairtest.LatencyCase), "p50", "below", "better", -50, -4.8},
 	} {
 		v := verdict.Gate(verdict.Spec{}, tt.g.Cases)
-		text := verdicts.Of(gate.TwoArms{Verdict: &v}).Screen.Text(false)
+		text := verdicts.Of(gate.TwoArms{Verdict: &v}).Text(false)
 		interval := map[string]string{"above": `\[(\S+), \S+\]`, "below": `\[\S+, (\S+)\]`}[tt.side]
 		row := regexp.MustCompile(tt.metric + ` .* ` + interval + ` +\d+ +` + tt.result).FindStringSubmatch(text)
 		if row == nil {
@@ -276,51 +283,6 @@ func TestRowsPrintTheBoundThatDecided(t *testing.T) {
 		} else if bound, err := strconv.ParseFloat(row[1], 64); err != nil || bound < tt.from || bound > tt.to {
 			t.Errorf("%q: want a bound from %v to %v", row[0], tt.from, tt.to)
 		}
-	}
-}
-
-func TestHeadlineSaysWhyTheGateFailed(t *testing.T) {
-	for outcome, want := range map[verdict.Outcome]string{
-		verdict.Fail:         "FAIL: against old, new is worse in p50",
-		verdict.Inconclusive: "INCONCLUSIVE: faults in 1 trial of new, 1 of old",
-	} {
-		result := gate.TwoArms{Verdict: &verdict.Verdict{
-			Outcome: outcome, Faults: verdict.Faults{{Trials: 5, Head: 1, Base: 1}},
-			Metrics: []verdict.MetricResult{metric("fanout=1", runrecord.P50, 1e5, 2, outcome)},
-		}}
-		result.Sides.Base, result.Sides.Head = "old", "new"
-		if diff := cmp.Diff(want, verdicts.Standing(result)); diff != "" {
-			t.Errorf("(-want +got):\n%s", diff)
-		}
-	}
-}
-
-// A Redis with five times the memory passed in a container, and only a footnote said that its memory was not judged.
-func TestPassSaysWhichCostsItHasNotJudged(t *testing.T) {
-	for want, unjudged := range map[string][]runrecord.Metric{
-		"PASS":                         {runrecord.P99},
-		"PASS, with memory NOT JUDGED": {runrecord.PeakRSSBytes, runrecord.PeakRSSBytes},
-		"PASS, with CPU time and memory NOT JUDGED": {runrecord.PeakRSSBytes, runrecord.ServerCPUPerMessage},
-	} {
-		result := gate.TwoArms{Verdict: &verdict.Verdict{Outcome: verdict.Pass}}
-		for _, m := range unjudged {
-			result.Notes = append(result.Notes, verdict.Reason{Code: verdict.CodeNotJudged, Metric: m})
-		}
-		unnamed := verdicts.Of(result).Headline
-		result.Sides.Base, result.Sides.Head = "old", "new"
-		if diff := cmp.Diff([]string{want, want + ": against old, new is not worse"}, []string{unnamed, verdicts.Of(result).Headline}); diff != "" {
-			t.Errorf("(-want +got):\n%s", diff)
-		}
-	}
-}
-
-func TestPassNamesWatchedFiguresThatItHasNotJudged(t *testing.T) {
-	v := &verdict.Verdict{Outcome: verdict.Pass, Unwatched: []verdict.Unwatched{
-		{Case: "a", Metric: runrecord.P999}, {Case: "b", Metric: runrecord.P999}, {Case: "b", Metric: runrecord.P99},
-	}}
-	want := []display.Remark{{Label: "not judged", Text: "most pairs lack p99.9 in 2 cases, p99 in 1 case"}}
-	if diff := cmp.Diff(want, verdicts.Scope(gate.TwoArms{Verdict: v})); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
 
@@ -334,24 +296,10 @@ func TestSingleCaseShowsItsMainFigure(t *testing.T) {
 		}
 	}
 	report := verdicts.Of(gate.Judge(x, x.Spec, records))
-	if diff := cmp.Diff([]string{"FAIL", "pass"}, resultsIn(report.Screen.Text(false))); diff != "" {
+	if diff := cmp.Diff([]string{"FAIL", "better"}, resultsIn(report.Text(false))); diff != "" {
 		t.Errorf("rows (-want +got):\n%s", diff)
 	}
-	if !strings.Contains(report.Comment, "delivered") {
-		t.Errorf("the comment lacks the rate:\n%s", report.Comment)
-	}
-}
-
-func TestProvedNamesTheCPUs(t *testing.T) {
-	for want, cpus := range map[string][]int{
-		" cases: latency":                                nil,
-		" cases with the server on 1 CPU: latency":       {1},
-		" cases with the server on 1 or 4 CPUs: latency": {1, 4},
-	} {
-		result := gate.TwoArms{Verdict: passOf(defaultCases)}
-		result.Covered, result.ServerCPUs = []string{"latency"}, cpus
-		if text := verdicts.Of(result).Screen.Text(false); !strings.Contains(text, want) {
-			t.Errorf("no %q in:\n%s", want, text)
-		}
+	if !strings.Contains(verdicts.Comment(report).Markdown(), "delivered") {
+		t.Errorf("the comment lacks the rate:\n%s", verdicts.Comment(report).Markdown())
 	}
 }

@@ -10,54 +10,43 @@ import (
 	"felix/internal/judge/gate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
-	"felix/internal/show/display"
+	"felix/internal/show/doc"
 	"felix/internal/small/phrase"
 )
 
-// sweepReport has the outcome, its reasons and a chart of the two ends in its comment.
-func sweepReport(w gate.Sweep) Report {
-	after := afterText(w.Pairs, w.Dropped, "round")
-	if after != "" {
-		after += " of " + phrase.Count(len(w.Range.Measured()), "commit")
+// ofSweep adds to the verdict on the two ends how each metric has changed on the way, and every commit against the first.
+func ofSweep(w gate.Sweep) *summary {
+	s := ofTwoArms(w.TwoArms)
+	s.Result, s.names = w, SweepNames(w)
+	if w.Pairs > 0 {
+		s.measured = countText(w.Pairs, w.Dropped, "round") + " of " + phrase.Count(len(w.Range.Measured()), "commit")
 	}
-	headline := twoArmsHeadline(w.TwoArms, after)
-	s := sweepScreen(w, headline)
-	return Report{Headline: headline, Screen: s, chart: textChart(w.Metrics, w.FailMargin, SweepNames(w))}
-}
-
-// sweepScreen adds to that of the gate the shape of each metric, and every commit against the first.
-func sweepScreen(w gate.Sweep, headline string) display.Screen {
-	s, words := twoArmsScreen(w.TwoArms, headline), SweepNames(w).Wording(w.Sides)
-	s.Passed = false // the commits need more lines than a pass may have
-
-	differing := s.Reasons[:len(w.Unvaried)]
-	lead, rest := s.Reasons[len(differing):], words.All(stories(w))
-	if w.Outcome == verdict.Fail && !w.Faults.InHead() {
-		lead, rest = rest, lead
-	}
-	const beforeProblems = 2
-	n := min(len(lead), beforeProblems)
-	s.Reasons = slices.Concat(differing, lead[:n], words.All(w.Problems), lead[n:], rest)
-
-	s.Table.Header = append(s.Table.Header, "shape")
-	for i, m := range failuresFirst(w.Metrics) {
-		shape := phrase.NotAvailable
-		for k := range w.Courses {
-			if c := &w.Courses[k]; c.Total().Result.Case == m.Case && c.Total().Result.Metric == m.Metric {
-				shape = c.Shape.String()
-				s.Table.Rows[i].Detail = s.Table.Rows[i].Detail && c.Shape == verdict.ShapeNone
-			}
+	told := s.words().All(stories(w))
+	first := min(1, len(told))
+	s.leading = slices.Concat(told[:first], s.words().All(w.Problems))
+	for _, c := range w.Range.Commits {
+		if c.Skipped != "" {
+			const maxReason = 160
+			s.leading = append(s.leading, "skipped "+w.Range.Title(c.Arm)+": "+phrase.Cut(c.Skipped, maxReason))
 		}
-		s.Table.Rows[i].Columns = append(s.Table.Rows[i].Columns, shape)
 	}
-	if tables := commitTables(w, words); len(tables) > 0 {
-		s.Second, s.Details = tables[0], append(tables[1:], s.Details...)
+	s.leading = append(s.leading, told[first:]...)
+	if tables := commitTables(w, s.words()); len(tables) > 0 {
+		s.more, s.details = tables[:1], doc.Document{doc.Details{Title: "Each commit in the other figures", Blocks: tables[1:]}}
 	}
-	s.Remarks = slices.Insert(s.Remarks, len(w.Seen), sweepRemarks(w)...)
+	const longestTitle = 68 // fits into one line of 80 columns
+	commits := w.Range.Commits
+	s.next = append(s.next,
+		doc.Fact{Label: pairing.Base, Text: phrase.Cut(w.Range.Title(commits[0].Arm), longestTitle), Minor: true},
+		doc.Fact{Label: pairing.Head, Text: phrase.Cut(w.Range.Title(commits[len(commits)-1].Arm), longestTitle), Minor: true})
+	for i, ends := range w.Suspects() {
+		command := phrase.Shell(slices.Concat([]string{"matrix", "bisect"}, ends[:], w.Range.Bisect)...)
+		s.next = append(s.next, doc.Fact{Label: "next", Text: command, Command: true, Minor: i > 0})
+	}
 	return s
 }
 
-// SweepNames returns the short names of the cases, also of those without a judged metric.
+// SweepNames returns the plain names of the cases, also of those without a judged metric.
 func SweepNames(w gate.Sweep) CaseNames {
 	v := *w.Verdict
 	v.Shown = slices.Clone(v.Shown)
@@ -116,7 +105,7 @@ func stories(w gate.Sweep) (all []verdict.Reason) {
 }
 
 // commitTables returns tables with a row for each commit, and a column for each of two metrics of one case.
-func commitTables(w gate.Sweep, words verdict.Wording) (tables []display.Table) {
+func commitTables(w gate.Sweep, words verdict.Wording) (tables doc.Document) {
 	const titleWidth = 36 // leaves room for the figures
 	for ranked := w.Ranked(); len(ranked) > 0; {
 		shown, caseName := []verdict.Course{ranked[0]}, ranked[0].Total().Result.Case
@@ -129,39 +118,20 @@ func commitTables(w gate.Sweep, words verdict.Wording) (tables []display.Table) 
 		if total := &shown[0].Total().Result; !total.HasInterval() {
 			title = "each commit against base; too few rounds for an interval"
 		}
-		t := display.Table{Title: words.Of(verdict.Reason{Case: caseName}.Saying("%s", title)), Key: "commit"}
-		for i := range shown[0].Points {
-			row := display.Row{Case: phrase.Cut(w.Range.Title(shown[0].Points[i].To), titleWidth)}
+		t := doc.Table{Title: words.Of(verdict.Reason{Case: caseName}.Saying("%s", title)), Columns: []doc.Column{{Heading: "commit"}}}
+		for k := range shown {
+			t.Columns = append(t.Columns, doc.Column{Heading: shown[k].Total().Result.Metric.Label(), Right: true}, doc.Column{})
+		}
+		t.Columns = append(t.Columns, doc.Column{Heading: "n", Right: true})
+		for i, point := range shown[0].Points {
+			row := []string{phrase.Cut(w.Range.Title(point.To), titleWidth)}
 			for k := range shown {
 				r := &shown[k].Points[i].Result
-				row.Columns = append(row.Columns, r.Percent(), intervalText(r))
+				row = append(row, r.Percent(), intervalText(r))
 			}
-			row.Columns = append(row.Columns, strconv.Itoa(shown[0].Points[i].Result.Pairs))
-			t.Rows = append(t.Rows, row)
+			t.Rows = append(t.Rows, append(row, strconv.Itoa(point.Result.Pairs)))
 		}
-		for k := range shown {
-			t.Header = append(t.Header, shown[k].Total().Result.Metric.Label(), "")
-		}
-		t.Header = append(t.Header, "n")
 		tables = append(tables, t)
 	}
 	return tables
-}
-
-func sweepRemarks(w gate.Sweep) (remarks []display.Remark) {
-	for _, ends := range w.Suspects() {
-		command := phrase.Shell(slices.Concat([]string{"matrix", "bisect"}, ends[:], w.Range.Bisect)...)
-		remarks = append(remarks, display.Remark{Label: "next", Text: command, Command: true})
-	}
-	commits := w.Range.Commits
-	remarks = append(remarks,
-		display.Remark{Label: pairing.Base, Text: w.Range.Title(commits[0].Arm)},
-		display.Remark{Label: pairing.Head, Text: w.Range.Title(commits[len(commits)-1].Arm)})
-	for _, c := range commits {
-		if c.Skipped != "" {
-			const maxReason = 160
-			remarks = append(remarks, display.Remark{Label: "skipped", Text: w.Range.Title(c.Arm) + ": " + phrase.Cut(c.Skipped, maxReason)})
-		}
-	}
-	return remarks
 }

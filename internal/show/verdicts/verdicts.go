@@ -1,100 +1,178 @@
-// Package verdicts puts the result of a session with arms into words, tables and a chart, for a terminal and as Markdown.
+// Package verdicts puts the result of a session with arms into one document, for the screen, a pull request and the top of a page.
 // It decides nothing. The commands that measure and those that judge again all print a result through Of.
 package verdicts
 
 import (
-	"bytes"
 	"fmt"
-	"io"
 	"slices"
+	"strings"
 
+	"felix/internal/judge/contrast"
 	"felix/internal/judge/explain"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/rank"
 	"felix/internal/judge/verdict"
-	"felix/internal/show/display"
+	"felix/internal/show/doc"
 	"felix/internal/show/explained"
 	"felix/internal/show/ranks"
 	"felix/internal/small/phrase"
 )
 
-// Report is a gate.Result, laid out.
-type Report struct {
-	Headline string         // one line, such as "PASS after 20 pairs"
-	Screen   display.Screen // for a terminal
-	Comment  string         // Markdown without the tables, for a pull request
-
-	summary string            // Comment without its closing remarks
-	chart   string            // of the summary
-	why     *explained.Report // nil without an explanation
-}
-
 // Of lays out a result.
-func Of(result gate.Result) Report {
+func Of(result gate.Result) doc.Document { return Explained(result, nil) }
+
+// Explained lays out a result with its explanation, which may be nil, and with further caveats.
+func Explained(result gate.Result, x *explain.Explanation, caveats ...string) doc.Document {
+	var s *summary
 	switch r := result.(type) {
 	case gate.TwoArms:
-		return ledByAmounts(r, twoArmsReport(r)).withComment()
+		s = ofTwoArms(r)
 	case gate.ManyArms:
-		return manyArmsReport(r).withComment()
+		s = ofManyArms(r)
 	case gate.Sweep:
-		return sweepReport(r).withComment()
+		s = ofSweep(r)
 	case *rank.Ranking:
-		comment := ranks.Comment(r)
-		return Report{Headline: ranks.Headline(r), Screen: ranks.Screen(r), Comment: comment, summary: comment}
+		return ranks.Document(r)
+	default:
+		panic(fmt.Sprintf("no layout for %T", result))
 	}
-	panic(fmt.Sprintf("no layout for %T", result))
+	s.explanation, s.leading = x, slices.Concat(caveats, s.leading)
+	return s.document()
 }
 
-// Explained lays out the result of a gate with its explanation, which may be nil. The cause and the next step stand right below
-// the headline, and the evidence below the tables.
-func Explained(result gate.Result, x *explain.Explanation, verbose bool) Report {
-	r := Of(result)
-	if x == nil {
-		return r
+// Comment returns the document of a verdict with no details but its chart, because a pull request's comment has a size limit.
+func Comment(d doc.Document) doc.Document {
+	return slices.DeleteFunc(slices.Clone(d), func(b doc.Block) bool {
+		details, is := b.(doc.Details)
+		return is && details.Title != ChartTitle
+	})
+}
+
+// summary is what the results of two arms, of several arms and of a sweep have in common.
+type summary struct {
+	gate.Result
+	outcome verdict.Outcome
+	parts   []part
+	reasons []verdict.Reason
+	names   CaseNames
+	sides   contrast.Sides // of two servers; otherwise the zero value
+	unequal string
+
+	systemsDiffer bool          // neither side is the newer one, so better and worse are told alike
+	within        *gate.Amounts // nil unless the user has asked for the size of the changes
+	measured      string        // such as "12 pairs"; "" if nothing was
+	testCount     int           // for which the p-values are corrected
+	level         float64       // that these tests share
+
+	explanation *explain.Explanation
+	leading     []string     // stand first in the list below the headline
+	more        doc.Document // follows the table
+	next        doc.Facts    // what the reader can do now
+	details     doc.Document
+}
+
+// part is the comparison of two arms. They have names only if there are more than two.
+type part struct {
+	*verdict.Verdict
+	arms      contrast.Sides
+	secondary bool // neither arm is the reference, so it cannot fail the gate
+}
+
+// about marks the reasons as those of p.
+func (p part) about(reasons ...verdict.Reason) []verdict.Reason {
+	reasons = slices.Clone(reasons)
+	for i := range reasons {
+		reasons[i].Arms = p.arms
 	}
-	outcome, _ := result.Why()
-	failed := outcome == verdict.Fail
-	for _, p := range explained.Answer(x, failed) {
-		for i, line := range p.Lines {
-			r.Screen.Answer = append(r.Screen.Answer, display.Remark{Label: phrase.Either(i == 0, p.Label, ""), Text: line, Command: p.HoldsCommands()})
+	return reasons
+}
+
+func ofTwoArms(t gate.TwoArms) *summary {
+	if t.SystemsDiffer { // nothing has failed that could be mended
+		t.RepeatCommand = ""
+	}
+	return &summary{
+		Result: t, outcome: t.Outcome, parts: []part{{Verdict: t.Verdict}}, reasons: t.Reasons, names: NamesOf(t.Verdict),
+		sides: t.Sides, unequal: t.Unequal, systemsDiffer: t.SystemsDiffer, within: t.Within, testCount: t.Tests, level: t.Level,
+		measured: countText(t.Pairs, t.Dropped, "pair"),
+		next:     slices.Concat(restFacts(t.Rest, t.ResumeCommand), repeatFacts(t.RepeatCommand)),
+	}
+}
+
+func ofManyArms(a gate.ManyArms) *summary {
+	const longestArm = 40 // characters of its name, which stands in every row
+	s := &summary{
+		Result: a, outcome: a.Outcome, reasons: a.Reasons, unequal: a.Unequal, testCount: a.Tests, level: a.Level,
+		next: slices.Concat(restFacts(a.Rest, a.ResumeCommand), repeatFacts(a.RepeatCommand)),
+	}
+	if a.Outcome == verdict.Pass { // only arms other than the first differ
+		s.next = nil
+	}
+	var all []*verdict.Verdict
+	for i := range a.Comparisons {
+		c := &a.Comparisons[i]
+		all = append(all, &c.Verdict)
+		s.parts = append(s.parts, part{&c.Verdict, contrast.Sides{Base: phrase.Cut(c.A, longestArm), Head: phrase.Cut(c.B, longestArm)}, c.A != a.Arms[0]})
+	}
+	if s.names = NamesOf(all...); a.Pairs > 0 {
+		s.measured = countText(a.Pairs, all[0].Dropped, "round") + " of " + strings.Join(a.Arms, ", ")
+	}
+	return s
+}
+
+// countText says how much the gate has measured, for example "20 pairs". If the cases differ, that is the most.
+func countText(pairs int, cases []verdict.CaseDrops, noun string) string {
+	if pairs < 1 {
+		return ""
+	}
+	differ := slices.ContainsFunc(cases, func(c verdict.CaseDrops) bool { return c.Pairs != pairs })
+	return phrase.Either(differ, "up to ", "") + phrase.Count(pairs, noun)
+}
+
+func (s *summary) words() verdict.Wording { return s.names.Wording(s.sides) }
+
+func (s *summary) document() doc.Document {
+	const mostCaveats = 8
+	figures := s.figures()
+	brief := briefOf(figures)
+	headline, told := s.headline(figures)
+	caveats := slices.DeleteFunc(s.caveats(), func(text string) bool { return text == told })
+	further := caveats[min(len(caveats), mostCaveats):]
+	if len(further) > 0 {
+		caveats = append(caveats[:mostCaveats:mostCaveats], fmt.Sprintf("and %d more, which -v has", len(further)))
+	}
+	cause, evidence := s.causeFacts()
+	waivers, manyWaivers := s.waiverFacts()
+	var chart doc.Block = doc.Details{Title: ChartTitle, Blocks: doc.Document{s.chart(brief)}}
+	if s.systemsDiffer {
+		if chart = s.chart(brief); len(brief) == mostRows {
+			s.next = append(s.tally(figures), s.next...)
 		}
 	}
-	r.why = new(explained.Only(x, explained.Evidence(x, failed, verbose)))
-	r.Screen.Evidence = r.why.Lines()
-	return r.withComment()
+	return slices.Concat(
+		doc.Document{headline, cause, doc.List(caveats), s.table(brief), s.footnote(len(figures) > len(brief))},
+		s.more,
+		doc.Document{slices.Concat(s.keptLimits(), s.next, waivers), chart, doc.Details{Title: "Why", Blocks: doc.Document{evidence}}},
+		doc.Document{doc.Details{Title: "Further remarks", Blocks: doc.Document{doc.List(further), manyWaivers}}},
+		s.details, s.methodDetails(figures, len(figures) > len(brief)))
 }
 
-func (r Report) withComment() Report {
-	r.summary = markdownSummary(r.Headline, r.Screen, r.chart)
-	r.Comment = r.summary + markdownClosing(r.Screen)
-	return r
-}
-
-// WriteMarkdown writes the full report for a CI summary, with the tables collapsed. The output
-// stays below 900 KiB.
-func (r Report) WriteMarkdown(w io.Writer) error {
-	var page, tables bytes.Buffer
-	page.WriteString(r.summary)
-	if r.why != nil {
-		if err := r.why.WriteMarkdown(&page); err != nil {
-			return err
+// causeFacts returns what stands right below the headline, and the further evidence.
+func (s *summary) causeFacts() (cause, evidence doc.Facts) {
+	if s.explanation == nil {
+		return nil, nil
+	}
+	brief, rest := explained.Split(s.explanation, s.outcome == verdict.Fail)
+	for i := range brief {
+		if p := &brief[i]; p.Label == explained.LoadLabel {
+			if p.Lines[0] = s.names.Of(s.explanation.Named(0).Name); len(s.names) == 1 {
+				p.Lines = p.Lines[1:]
+			}
 		}
 	}
-	folded := r.Screen
-	folded.Closing = slices.DeleteFunc(slices.Clone(folded.Closing), func(c display.Remark) bool { return !c.Detail }) // the others end the page
-	if folded.MarkdownBody(&tables); tables.Len() > 0 {
-		fmt.Fprintf(&page, "\n<details><summary>All metrics</summary>\n%s\n</details>\n", &tables)
+	cause = explained.Facts(brief)
+	for i := 1; i < len(cause); i++ {
+		cause[i].Minor = true
 	}
-	_, err := io.WriteString(w, page.String()+markdownClosing(r.Screen))
-	return err
-}
-
-// newScreen returns a screen with the headline of r.
-func newScreen(r gate.Result, headline string, reasons []string) display.Screen {
-	outcome, _ := r.Why()
-	return display.Screen{
-		Headline: fmt.Sprintf("%s (exit code %d)", headline, r.ExitCode()),
-		Passed:   outcome == verdict.Pass,
-		Reasons:  reasons,
-	}
+	return cause, explained.Facts(rest)
 }

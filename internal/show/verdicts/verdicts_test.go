@@ -50,13 +50,13 @@ func TestGoldenTables(t *testing.T) {
 	one.Pairs, one.SD, one.Low, one.High, one.Waived = 1, nan, math.NaN(), math.NaN(), true
 	two := verdict.Verdict{
 		Outcome: verdict.Fail, Pairs: 20, Tests: 4, Level: 0.05, Alpha: 0.05, FailMargin: 0.05, PassMargin: 0.1,
-		Reasons: about("payload=4096 batch=64", "%s", "delivered is 20.0 % lower [17.6, 22.4], n=20: significantly more than 4.8 % lower"),
+		Reasons: []verdict.Reason{verdict.Reason{Code: verdict.CodeWorse, Case: "payload=4096 batch=64"}.Saying("%s", "delivered is 20.0 % lower [17.6, 22.4], n=20: significantly more than 4.8 % lower")},
 		Notes:   about("", "not judged: case \"payload=1024\" only in base (allowed by allow_missing)"),
 		Metrics: []verdict.MetricResult{
 			metric("payload=4096 batch=64", runrecord.DeliveredBytesPerSec, 250e6, 0.8, verdict.Fail),
 			metric("payload=4096 batch=64", runrecord.CPUSecondsPerGB, 7.2, 1.01, verdict.Pass), one, odd,
 		},
-		Shown: []verdict.MetricResult{metric("payload=256 batch=1", runrecord.MaxLatency, 4e9, 1e-5, verdict.CannotJudge)},
+		Shown: []verdict.MetricResult{unjudged(metric("payload=256 batch=1", runrecord.MaxLatency, 4e9, 1e-5, verdict.CannotJudge))},
 		Modes: []verdict.SlowModeResult{{Case: "payload=4096 batch=64", SlowTrials: pairing.SlowTrials{N: 20, Head: 6}, P: 0.01, Judged: true, Regression: true},
 			{Case: "payload=256 batch=1", SlowTrials: pairing.SlowTrials{N: 1}, P: nan}},
 		Dropped: []verdict.CaseDrops{{Case: "payload=256 batch=1", Pairs: 20, Dropped: 3, Head: verdict.ArmDrops{Invalid: 3, Reasons: map[string]int{"shortfall": 3}}},
@@ -77,11 +77,9 @@ func TestGoldenTables(t *testing.T) {
 	noArms := verdict.BrokenArms(verdict.Spec{}, []string{"a", "b", "c"}, about("", "no records: nothing was measured")...)
 	for name, r := range map[string]gate.Result{"two": gate.TwoArms{Verdict: &two}, "arms": gate.ManyArms{ArmsVerdict: &arms}, "nothing": gate.TwoArms{Verdict: &nothing}, "no-arms": gate.ManyArms{ArmsVerdict: &noArms}} {
 		var text, md bytes.Buffer
-		text.WriteString(verdicts.Of(r).Screen.Text(true))
-		displaytest.WantFit(t, 80, func() string { return verdicts.Of(r).Screen.Text(true) })
-		if err := verdicts.Of(r).WriteMarkdown(&md); err != nil {
-			t.Fatal(err)
-		}
+		text.WriteString(verdicts.Of(r).Text(true))
+		displaytest.WantFit(t, 80, func() string { return verdicts.Of(r).Text(true) })
+		md.WriteString(verdicts.Of(r).Markdown())
 		for file, got := range map[string][]byte{name + ".txt": text.Bytes(), name + ".md": md.Bytes()} {
 			file = filepath.Join("testdata", file)
 			if *update {
@@ -118,8 +116,8 @@ func TestTexts(t *testing.T) {
 	v.Metrics = append(v.Metrics, m)
 	v.Shown = append(v.Shown, verdict.MetricResult{Case: "c", Metric: runrecord.MaxLatency, Cell: compare.Unknown(compare.Pairs), SD: unknown})
 	var text, md bytes.Buffer
-	text.WriteString(verdicts.Of(gate.TwoArms{Verdict: &v}).Screen.Text(true))
-	for _, want := range []string{"INCONCLUSIVE after 20 pairs (exit code 3)", "  - a|b <c>", "150.0 -> 165.0 us", "+10.0 %", "[+5.0, +15.0]", "5.0 %", "n/a", "note       a note"} {
+	text.WriteString(verdicts.Of(gate.TwoArms{Verdict: &v}).Text(true))
+	for _, want := range []string{"INCONCLUSIVE: ", "after 20 pairs (exit code 3)", "  - a|b <c>", "150.0 -> 165.0 us", "+10.0 %", "[+5.0, +15.0]", "5.0 %", "n/a", "  - a note"} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("no %q in:\n%s", want, text.String())
 		}
@@ -127,9 +125,7 @@ func TestTexts(t *testing.T) {
 	for range 20_000 {
 		v.Metrics = append(v.Metrics, m)
 	}
-	if err := verdicts.Of(gate.TwoArms{Verdict: &v}).WriteMarkdown(&md); err != nil {
-		t.Fatal(err)
-	}
+	md.WriteString(verdicts.Of(gate.TwoArms{Verdict: &v}).Markdown())
 	if md.Len() > 900<<10 || !strings.Contains(md.String(), "left out: ") || !strings.Contains(md.String(), `a\|b &lt;c>`) {
 		t.Errorf("%d bytes of Markdown:\n%.300s", md.Len(), md.String())
 	}
@@ -142,7 +138,7 @@ func TestPageVerdict(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := "<!-- verdict -->\n```text\n" + verdicts.Of(result).Screen.Text(false) + "```\n"; !strings.Contains(string(page), want) {
+	if want := "<!-- verdict -->\n```text\n" + verdicts.Of(result).Text(false) + "```\n"; !strings.Contains(string(page), want) {
 		t.Errorf("docs/reference/gate.md does not show this verdict:\n%s", want)
 	}
 }
@@ -151,7 +147,7 @@ func TestUndecidedVerdictSaysHowToGoOn(t *testing.T) {
 	v := passOf(defaultCases)
 	v.Outcome, v.Rest = verdict.Inconclusive, &verdict.Rest{Pairs: 9, Time: 45 * time.Second}
 	r := gate.TwoArms{Verdict: v, ResumeCommand: "matrix ab --resume results/s"}
-	for _, text := range []string{verdicts.Of(r).Screen.Text(false), verdicts.Of(r).Comment} {
+	for _, text := range []string{verdicts.Of(r).Text(false), verdicts.Comment(verdicts.Of(r)).Markdown()} {
 		for _, want := range []string{"9 more pairs, in about 45s", r.ResumeCommand} {
 			if !strings.Contains(text, want) {
 				t.Errorf("no %q in:\n%s", want, text)

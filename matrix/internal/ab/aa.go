@@ -60,7 +60,7 @@ func (g *gated) reportAA() (int, error) {
 		return 0, err
 	}
 	code := r.ExitCode(g.x.Spec.Inconclusive)
-	if err := cmd.PrintResult(g.x.Stdout, g.opts.Markdown, verdicts.AAScreen(&r, code, g.x.Session.ResumeCommand).Text(g.opts.Verbose)); err != nil {
+	if err := g.opts.print(g.x.Stdout, verdicts.AA(&r, g.x.Session.ResumeCommand)); err != nil {
 		return 0, err
 	}
 	if len(r.NoiseFloor) == 0 {

@@ -8,7 +8,7 @@ import (
 	"felix/internal/judge/explain"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/verdict"
-	"felix/internal/show/display"
+	"felix/internal/show/doc"
 	"felix/internal/show/explained"
 	"felix/internal/show/verdicts"
 	"felix/internal/small/optional"
@@ -22,35 +22,38 @@ func (g *gated) report() (int, error) {
 	if err := cmd.WriteJSON(g.x.Dir(), gate.VerdictFile, v); err != nil {
 		return 0, err
 	}
-	if err := g.opts.PrintResult(g.x.Stdout, v, g.causeOf(v), g.verdictRemarks()); err != nil {
+	if err := g.opts.PrintResult(g.x.Stdout, v, g.causeOf(v), g.caveats()); err != nil {
 		return 0, err
 	}
 	g.x.Logf("to judge the records again: analysis gate %s", g.x.Dir())
 	return v.ExitCode(), nil
 }
 
-// PrintResult prints a result with the remarks and its explanation, which may be nil.
-func (o *Options) PrintResult(w io.Writer, v gate.Result, why *explain.Explanation, remarks []display.Remark) error {
-	report := verdicts.Explained(v, why, o.Verbose)
-	screen := report.Screen
-	screen.Remarks = append(remarks, screen.Remarks...)
-	if _, err := io.WriteString(w, screen.Text(o.Verbose)); err != nil || o.Markdown == "" {
-		return err
-	}
-	return cmd.AppendMarkdown(o.Markdown, report.WriteMarkdown)
+// PrintResult prints a result with its explanation, which may be nil, and with further caveats.
+func (o *Options) PrintResult(w io.Writer, v gate.Result, why *explain.Explanation, caveats []string) error {
+	return o.print(w, verdicts.Explained(v, why, caveats...))
 }
 
-// verdictRemarks points out circumstances in which the verdict may surprise the user.
-func (g *gated) verdictRemarks() (remarks []display.Remark) {
+// print writes d to w, and appends it to the file of --markdown.
+func (o *Options) print(w io.Writer, d doc.Document) error {
+	if _, err := io.WriteString(w, d.Text(o.Verbose)); err != nil || o.Markdown == "" {
+		return err
+	}
+	return cmd.AppendMarkdown(o.Markdown, func(w io.Writer) error {
+		_, err := io.WriteString(w, d.Markdown()+"\n")
+		return err
+	})
+}
+
+// caveats points out circumstances in which the verdict may surprise the user.
+func (g *gated) caveats() (caveats []string) {
 	if commit := g.sameCommit(); commit != "" { // the user probably committed the change to the base branch
-		text := fmt.Sprintf("is the same commit as head, %.12s: for the one before, use --base HEAD~1", commit)
-		remarks = append(remarks, display.Remark{Label: "base", Text: text})
+		caveats = append(caveats, fmt.Sprintf("base is the same commit as head, %.12s: for the one before, use --base HEAD~1", commit))
 	}
 	if g.x.Canary > 0 {
-		text := fmt.Sprintf("head was slowed by %.3g %% on purpose: the gate should fail", 100*g.x.Canary)
-		remarks = append(remarks, display.Remark{Label: "canary", Text: text})
+		caveats = append(caveats, fmt.Sprintf("head was slowed by %.3g %% on purpose: the gate should fail", 100*g.x.Canary))
 	}
-	return remarks
+	return caveats
 }
 
 // sameCommit returns the commit id if measuring was skipped because base and head are the same commit, and
@@ -87,7 +90,7 @@ func (g *gated) causeOf(v gate.Result) *explain.Explanation {
 		return nil
 	}
 	if !g.x.Interrupted() {
-		g.x.Log(verdicts.Of(v).Headline)
+		g.x.Log(verdicts.Of(v).Headline().Text)
 		g.x.Log("looking for the cause; Ctrl-C prints the verdict with what is known by then")
 	}
 	why, err := g.x.Explain(v)

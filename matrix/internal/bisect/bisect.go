@@ -19,6 +19,7 @@ import (
 	"felix/internal/plan/deployment"
 	"felix/internal/record/store"
 	"felix/internal/show/display"
+	"felix/internal/show/doc"
 	"felix/internal/show/verdicts"
 	"felix/internal/small/phrase"
 	"felix/internal/small/secret"
@@ -212,10 +213,10 @@ func (b *bisection) findRegression() (found bool, err error) {
 	}
 	regression, found := verdict.RegressionOf(result.Verdict)
 	if !found {
-		screen := verdicts.Of(result).Screen
-		screen.Headline = "NOTHING TO FIND: the bad commit is not significantly worse than the good one"
-		screen.Reasons = append([]string{verdicts.Of(result).Headline}, screen.Reasons...)
-		_, err := io.WriteString(b.Stdout, screen.Text(b.opts.Verbose))
+		d := verdicts.Of(result)
+		headline := doc.Headline{Text: "NOTHING TO FIND: the bad commit is not significantly worse than the good one"}
+		d = append(doc.Document{headline, doc.List{d.Headline().Text}}, d[1:]...)
+		_, err := io.WriteString(b.Stdout, d.Text(b.opts.Verbose))
 		return false, err
 	}
 

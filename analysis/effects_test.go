@@ -21,7 +21,8 @@ func TestTableAndReportBeginWithTheFactors(t *testing.T) {
 	dir := s.write(t, t.TempDir())
 
 	table := flatOutput(t, "table", dir)
-	if !strings.HasPrefix(table, "who <i>1 -> <i>2: p50 x") || !strings.Contains(table, "higher, depends on payload") {
+	if !strings.HasPrefix(table, "the p50 is typically ") || !strings.Contains(table, " with who <i>2 as with <i>1") ||
+		!strings.Contains(table, "higher, depends on payload") {
 		t.Errorf("the table does not begin with the effect of who: %s", table)
 	}
 	_, page := reportOn(t, dir)

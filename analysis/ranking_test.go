@@ -80,7 +80,7 @@ func TestRankingHasItsPage(t *testing.T) {
 	if word := wordsOfAGate.FindString(text); word != "" {
 		t.Errorf("the page says %q", word)
 	}
-	table, charts := strings.Index(body, `id="ranking"`), strings.Index(body, "data-kind=")
+	table, charts := strings.Index(body, "<table>"), strings.Index(body, "data-kind=")
 	if table < 0 || charts < table || !strings.HasPrefix(body[charts:], `data-kind="ranking"`) {
 		t.Error("the page does not begin with the ranking and its chart")
 	}

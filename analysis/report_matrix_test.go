@@ -106,7 +106,7 @@ func TestReportOfTheMatrix(t *testing.T) {
 		`<dt>preset=P8_rr</dt><dd>publishers=8 [^<]*sharding=rr</dd>`,
 		`>batch=1 payload=256 fanout=1 preset=P1_hash encoding=binary</button>`,
 		`<h1 class="">At best, the median latency is 9\d\.\d µs with \d+ (B|KiB), and the delivered rate is 41\d\.\d MB/s with 4 KiB</h1>`,
-		`<td>payload 256 → 4096</td><td>x1[56]\.\d [^<]*</td><td>15</td><td>75</td><td>higher</td>`,
+		`<td>payload 256 → 4096</td><td>x1[56]\.\d [^<]*</td><td class="right">15</td><td class="right">75</td><td>higher</td>`,
 		`payload=0 is left out`,
 		`>Delivered to all subscribers with 0 B<`,
 		`“cold” means that the warm-up ended`,

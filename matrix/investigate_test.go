@@ -34,13 +34,14 @@ investigation:
 		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 	wantMatch(t, stdout, `^no lever so far: of 5 suspects, 1 cannot gain 10 %, and 4 are open\n`)
-	wantMatch(t, stdout, `(?s)\nyour settings +without broker.fanout_batch_size=1 .*\(FELIX_FANOUT_BATCH\).*conn_recv_window=768KiB.*stream_recv_window=512KiB`)
-	wantMatch(t, stdout, `\nruled out +queue: it used at most 1 place of 512 places\n`)
+	wantMatch(t, stdout, `(?s)\nyour settings +open .* without broker.fanout_batch_size=1\s+\(FELIX_FANOUT_BATCH\).*conn_recv_window=768KiB.*stream_recv_window=512KiB`)
+	wantMatch(t, stdout, `\nruled out +by their counters: queue\n`)
 	wantMatch(t, stdout, `\nrelay +the case has \d+ % of half a round trip through a relay, n=1\n`)
-	wantMatch(t, stdout, `\nnot tested  this case or its server does not let us vary pool\n`)
+	wantMatch(t, stdout, `\nnot tested this case or its server does not let us vary pool\n`)
 
-	_, stdout, _ = b.run("--resume", dir, "--trials", "2")
-	wantMatch(t, stdout, `\ntracing +trace_every=0 [^a-z]+ 2  open\n`)
+	_, stdout, _ = b.run("--resume", dir, "--trials", "2", "-v")
+	wantMatch(t, stdout, `\ntracing +open [^a-z]+ 2  trace_every=0\n`)
+	wantMatch(t, stdout, `\nruled out +queue: it used at most 1 place of 512 places\n`)
 
 	out, err := exec.CommandContext(t.Context(), racetest.Command(t, "analysis"), "report", dir).CombinedOutput()
 	if err != nil || strings.Contains(string(out), "no record of") { // of the suspects that were left out
@@ -50,7 +51,7 @@ investigation:
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantMatch(t, string(page), `(?s)<h1[^>]*>No lever so far.*data-kind="suspects".*<td>without broker.fanout_batch_size=1 .*up to 2 pairs for each change`)
+	wantMatch(t, string(page), `(?s)<h1[^>]*>no lever so far.*<td>without broker.fanout_batch_size=1 .*data-kind="suspects".*up to 2 pairs for each change`)
 }
 
 // The trial goes on until it is interrupted.

@@ -52,7 +52,7 @@ func TestLargePageSaysWhatItLeavesOut(t *testing.T) {
 		{func(p *Page) { p.Runs = slices.Repeat([]Run{{Shade: large}}, 6) }, []string{"2 of 6 time lines"}},
 		{func(p *Page) { p.Leading = []Chart{{Wide: template.HTML(noiseOf(1000))}} }, []string{"1 of 2 charts"}},
 		{func(p *Page) { p.Explanation.Parts = slices.Repeat([]Part{{Label: large}}, 6) }, []string{"2 of 6 paragraphs of the explanation"}},
-		{func(p *Page) { p.Effects = slices.Repeat([]Effects{{Title: large}}, 6) }, []string{"2 of 6 tables of effects"}},
+		{func(p *Page) { p.Effects = slices.Repeat([]template.HTML{template.HTML(large)}, 6) }, []string{"2 of 6 tables of effects"}},
 		{func(p *Page) { p.Reasons = slices.Repeat([]string{large}, 6) }, []string{"2 of 6 reasons for the verdict"}},
 		{func(p *Page) { p.Notes = slices.Repeat([]string{large}, 6) }, []string{"2 of 6 notes of the session"}},
 		{func(p *Page) {

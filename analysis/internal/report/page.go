@@ -41,8 +41,7 @@ type Page struct {
 
 	Scope []Fact // the commits that are compared
 
-	Standings *Standings // nil unless the session is a ranking
-	Effects   []Effects  // what the factors of a grid do
+	Effects []template.HTML // what the factors of a grid do to each figure
 
 	// The sections between the summary and the results table.
 	Explanation Explanation

@@ -16,6 +16,8 @@ import (
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/show/ranks"
+	"felix/internal/show/table"
 	"felix/internal/show/verdicts"
 	"felix/internal/small/phrase"
 )
@@ -34,7 +36,7 @@ func (sr *Report) addVerdict(p *Page, pictures []chart.Picture, say load.Say) er
 	first := sr.sessions[0]
 	switch {
 	case sr.investigation != nil:
-		addSuspects(p, sr.investigation)
+		p.setTop(table.Suspects(sr.investigation))
 	case len(sr.sessions) > 1:
 		next := "matrix ab decides with pairs of trials."
 		if sides := sr.comparisons[0].Sides; sides.Named() {
@@ -52,7 +54,8 @@ func (sr *Report) addVerdict(p *Page, pictures []chart.Picture, say load.Say) er
 	case input.IsRanking(first.Session):
 		ranking, err := first.Ranking()
 		if ranking != nil {
-			addRanking(p, ranking)
+			p.setTop(ranks.Document(ranking))
+			p.RunsFirst = false
 		}
 		return err
 	case first.Session.Kind == store.SessionKindAB:

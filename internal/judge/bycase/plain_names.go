@@ -58,7 +58,12 @@ func Describe(c workload.Case) string {
 	if c.Batch > 1 {
 		shape = fmt.Sprintf("batches of %d x %s", c.Batch, size)
 	}
-	rest := WithoutDerived(c, casekey.ParseKey(c.Key())).Without("payload", "batch")
+	rest := WithoutDerived(c, casekey.ParseKey(c.Key())).Without("payload", "batch", "system")
+	if c.Topology == workload.TopologyExternal {
+		rest, shape = rest.Without("topology"), shape+" to a running "+c.System.String()
+	} else if c.System != workload.SystemFelix {
+		shape += " to " + c.System.String()
+	}
 	return joinParts(append([]string{shape}, plainTerms(rest)...))
 }
 

@@ -16,6 +16,7 @@ func TestDescribe(t *testing.T) {
 		"lone messages of 256 B":                       {Payload: 256},
 		"messages of 256 B, load=closed":               {Payload: 256, Load: workload.LoadClosed},
 		"messages of 1 KiB, 3 subscribers, 2000 msg/s": {Payload: 1024, Fanout: 3, Rate: 2000},
+		"lone messages of 64 B to a running felix":     {Payload: 64, Topology: workload.TopologyExternal},
 		"batches of 64 x 4 KiB":                        {Payload: 4096, Batch: 64},
 		"batches of 8 x 100 B, load=saturate":          {Payload: 100, Batch: 8, Load: workload.LoadSaturate},
 	} {

@@ -13,6 +13,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
+	"felix/internal/show/doc"
 	"felix/internal/show/table"
 	"felix/internal/testkit/casetest"
 	"felix/internal/testkit/displaytest"
@@ -103,12 +104,11 @@ func byBoth(c workload.Case) float64 {
 }
 
 func text(figures effect.Figures, format display.Format) string {
-	p := display.Document{Format: format}
-	for _, line := range table.EffectsHeadlines(figures) {
-		p.Paragraph("", line)
+	d := append(doc.Document{doc.List(table.EffectsHeadlines(figures))}, table.Effects(figures)...)
+	if format == display.Markdown {
+		return d.Markdown()
 	}
-	table.WriteEffects(figures, &p)
-	return p.String()
+	return d.Text(true)
 }
 
 func wantWords(t *testing.T, figures effect.Figures, wants ...string) {
@@ -132,13 +132,13 @@ func find(t *testing.T, f effect.Figure, factor string) effect.Effect {
 
 func TestOneFactorMovesTheFigure(t *testing.T) {
 	wantWords(t, session{cases: eightCases(), rounds: 5, truth: byFanout}.effects(),
-		"fanout 1 -> 10: p50 x3.00 [3.00, 3.00] n=20 what each factor does to p50",
+		"the p50 is 3.00 times as high with fanout 10 as with 1 what each factor does to p50",
 		"finding fanout 1 -> 10 x3.00 [3.00, 3.00] 4 20 higher payload 256 -> 4096 x1.00 [1.00, 1.00] 4 20 within 1 %")
 }
 
 func TestDependence(t *testing.T) {
 	wantWords(t, session{cases: eightCases(), rounds: 5, truth: byBoth}.effects(),
-		"n=20, depending on payload", "higher, depends on payload", "publishers 1 -> 8 x1.00 [1.00, 1.00] 4 20 within 1 % fanout",
+		"the p50 is typically", "higher, depends on payload", "publishers 1 -> 8 x1.00 [1.00, 1.00] 4 20 within 1 % fanout",
 		"fanout 1 -> 10: x3.00 [3.00, 3.00] at payload=256, but x6.00 [6.00, 6.00] at payload=4096, n=10 each n: pairs")
 }
 
@@ -245,7 +245,7 @@ func TestChangeOfTheGuarantee(t *testing.T) {
 	for i := range all {
 		all[i].Promise = map[int]*runrecord.Promise{1: {Ack: runrecord.AckNone}, 10: {Ack: runrecord.AckSynced}}[all[i].Case.Fanout]
 	}
-	wantWords(t, effect.Of(all, names), "n=20, between UNEQUAL guarantees", "higher, between UNEQUAL guarantees", "within 1 % publishers")
+	wantWords(t, effect.Of(all, names), "as with 1, between UNEQUAL guarantees", "higher, between UNEQUAL guarantees", "within 1 % publishers")
 }
 
 func TestNothingToSay(t *testing.T) {

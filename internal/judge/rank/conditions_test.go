@@ -10,7 +10,7 @@ import (
 	"felix/internal/judge/rank"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
-	"felix/internal/show/display"
+	"felix/internal/show/doc"
 	"felix/internal/show/ranks"
 	"felix/internal/testkit/casetest"
 )
@@ -47,12 +47,12 @@ func TestUnequalConditionsAreShown(t *testing.T) {
 	} {
 		servers := []server{at("a", 100, tt.a...), at("b", 200, tt.b...)}
 		ranking := rank.Of(experiment(servers...), play(8, servers...))
-		remarks := slices.DeleteFunc(ranks.Remarks(ranking), func(r display.Remark) bool {
-			return !slices.Contains([]string{"changed", "settings"}, r.Label)
-		})
-		got := append([]string(nil), ranks.Screen(ranking).Reasons[:len(ranking.Conditions)]...)
-		for _, r := range remarks {
-			got = append(got, r.Text)
+		d := ranks.Document(ranking)
+		got := append([]string(nil), block[doc.List](d)[:len(ranking.Conditions)]...)
+		for _, f := range slices.Concat(block[doc.Facts](d), block[doc.Facts](block[doc.Details](d).Blocks)) {
+			if f.Label == "changed" || f.Label == "settings" {
+				got = append(got, f.Text)
+			}
 		}
 		if diff := cmp.Diff(tt.want, got); diff != "" {
 			t.Errorf("(-want +got):\n%s", diff)
@@ -64,10 +64,23 @@ func TestRankingHasTheThreadsOfTheServers(t *testing.T) {
 	onTwoCPUs := func(r *runrecord.Record) { r.Processes[0].Name, r.Processes[0].CPUs = "broker", new("0-1") }
 	servers := []server{at("a", 100, casetest.Threads(1)), at("b", 200, casetest.ChosenThreads(4, 0.5)), at("c", 400, onTwoCPUs), at("d", 800)}
 	got := map[string][]string{}
-	for _, c := range ranks.Columns(rank.Of(experiment(servers...), play(8, servers...))) {
-		got[c.Heading] = c.Entries
+	table := block[doc.Table](ranks.Document(rank.Of(experiment(servers...), play(8, servers...))))
+	for _, row := range table.Rows {
+		for k, c := range table.Columns {
+			got[c.Heading] = append(got[c.Heading], row[k])
+		}
 	}
 	if diff := cmp.Diff([]string{"1", "1-4", "<=2", "-"}, got["threads"]); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
+}
+
+// block returns the first block of a type.
+func block[B doc.Block](d doc.Document) (first B) {
+	for _, b := range d {
+		if found, ok := b.(B); ok {
+			return found
+		}
+	}
+	return first
 }

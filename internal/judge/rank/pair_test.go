@@ -1,9 +1,12 @@
 package rank_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"felix/internal/judge/rank"
+	"felix/internal/show/ranks"
 )
 
 func TestRankGoesOnAsTheGateDoes(t *testing.T) {
@@ -15,7 +18,7 @@ func TestRankGoesOnAsTheGateDoes(t *testing.T) {
 		rounds       int
 		ranks, words string
 	}{
-		{"equal", []server{a, at("b", 1010)}, 6, "1 a, 1 b", "6 starts can miss a slow mode"},
+		{"equal", []server{a, at("b", 1010)}, 6, "1 a, 1 b", "a and b are within 10 % of each other"},
 		{"between the margins", []server{a, at("b", 1080)}, 7, "1 a, 2 b", "a is first"},
 		{"one slow trial", []server{a, at("b", 1010, slowIn(6))}, 20, "1 a, 1 b", "b in 1 of 20 trials, a in 0"},
 		{"a slow mode", []server{a, at("b", 1010, slowIn(6, 11, 16))}, 20, "1 a, 1 b", "does not show that they are equal"},
@@ -28,6 +31,10 @@ func TestRankGoesOnAsTheGateDoes(t *testing.T) {
 			}
 			if check(t, r, tt.ranks, 0, tt.words); r.Rounds != tt.rounds {
 				t.Errorf("settled after %d rounds, want %d", r.Rounds, tt.rounds)
+			}
+			details := strings.Join(strings.Fields(ranks.Document(r).Text(true)), " ")
+			if want := fmt.Sprintf("%d starts can miss a slow mode", tt.rounds); !strings.Contains(details, want) {
+				t.Errorf("-v does not say %q: %s", want, details)
 			}
 		})
 	}

@@ -21,6 +21,7 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/show/display"
+	"felix/internal/show/doc"
 	"felix/internal/show/ranks"
 	"felix/internal/testkit/casetest"
 	_ "felix/internal/testkit/hermetic"
@@ -107,8 +108,11 @@ func order(r *rank.Ranking) string {
 // check compares ranks and exit code, looks for words on the screen, and holds every output to its form.
 func check(t *testing.T, r *rank.Ranking, wantRanks string, wantCode int, words ...string) {
 	t.Helper()
-	screen := ranks.Screen(r).Text(false)
+	screen := ranks.Document(r).Text(false)
 	t.Log("\n" + screen)
+	if n := strings.Count(screen, "\n"); n > doc.MaxLines {
+		t.Errorf("%d lines, want at most %d", n, doc.MaxLines)
+	}
 	if got := order(r); got != wantRanks || r.ExitCode() != wantCode {
 		t.Errorf("ranks %q and exit code %d, want %q and %d", got, r.ExitCode(), wantRanks, wantCode)
 	}
@@ -117,7 +121,7 @@ func check(t *testing.T, r *rank.Ranking, wantRanks string, wantCode int, words 
 			t.Errorf("the screen does not say %q", w)
 		}
 	}
-	for line := range strings.Lines(ranks.Screen(r).Text(true)) {
+	for line := range strings.Lines(ranks.Document(r).Text(true)) {
 		if utf8.RuneCountInString(line) > display.Columns+1 || strings.Contains(line, "NaN") || strings.Contains(line, "%!") {
 			t.Errorf("line %q", line)
 		}

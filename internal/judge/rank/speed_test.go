@@ -30,7 +30,7 @@ func TestSpeedCheckChangesNoRank(t *testing.T) {
 	for _, r := range records {
 		r.Speed = nil
 	}
-	if diff := cmp.Diff(ranks.Screen(rank.Of(experiment(servers...), records)).Text(true), ranks.Screen(got).Text(true)); diff != "" {
+	if diff := cmp.Diff(ranks.Document(rank.Of(experiment(servers...), records)).Text(true), ranks.Document(got).Text(true)); diff != "" {
 		t.Errorf("(-without a speed +with one):\n%s", diff)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"felix/internal/show/markup"
+	"felix/internal/small/phrase"
 )
 
 // Format is the output format of a table.
@@ -72,7 +73,7 @@ func (p *Document) List(label string, items []string, separator string) {
 		switch {
 		case i == 0:
 			line += item
-		case textWidth(line+separator+item+strings.TrimSpace(separator)) <= Width():
+		case textWidth(line+separator+item+phrase.Either(i < len(items)-1, strings.TrimSpace(separator), "")) <= Width():
 			line += separator + item
 		default:
 			p.writeWrapped(line+separator, indent)

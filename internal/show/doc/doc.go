@@ -56,6 +56,7 @@ type Column struct {
 	Heading string
 	Right   bool // aligned to the right, as numbers are
 	Minor   bool // a narrow screen may leave it out
+	Wraps   bool // of the last column: a long cell may go on in the next line
 }
 
 // Figure is a chart drawn with characters, whose lines must not be wrapped. A full or narrow screen leaves it out.

@@ -154,6 +154,9 @@ func (t Table) lines(verbose bool) (lines []string) {
 	if aligned := align(rows, columns); !slices.ContainsFunc(aligned, tooWide) {
 		return append(lines, aligned...)
 	}
+	if wrapped := wrapLast(rows, columns); wrapped != nil {
+		return append(lines, wrapped...)
+	}
 	for i, parts := range fold(rows, columns) {
 		if rows[i][0] != "" {
 			lines = append(lines, wrap("", rows[i][0])...)
@@ -161,6 +164,22 @@ func (t Table) lines(verbose bool) (lines []string) {
 		for _, part := range parts {
 			lines = append(lines, display.Wrap(part, display.Width(), "      ")...)
 		}
+	}
+	return lines
+}
+
+// wrapLast returns the rows with their last cells wrapped, or nil if the last column may not wrap or has too little room.
+func wrapLast(rows [][]string, columns []Column) (lines []string) {
+	const leastRoom, gap = 20, 2
+	last, indent := len(columns)-1, 0
+	for _, w := range display.ColumnWidths(rows)[:last] {
+		indent += w + gap
+	}
+	if !columns[last].Wraps || display.Width()-indent < leastRoom {
+		return nil
+	}
+	for _, line := range align(rows, columns) {
+		lines = append(lines, display.Wrap(line, display.Width(), strings.Repeat(" ", indent))...)
 	}
 	return lines
 }

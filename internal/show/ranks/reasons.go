@@ -16,7 +16,7 @@ import (
 
 // Reasons returns what a reader must know before the table.
 func Reasons(r *rank.Ranking) []string {
-	return slices.Concat(unequalPromises(r), r.Conditions, lastPlaces(r), amounts(r), doubts(r))
+	return slices.Concat(lastPlaces(r), unequalPromises(r), r.Conditions, amounts(r), doubts(r))
 }
 
 var lastPlaceWords = map[rank.Standing]string{

@@ -12,7 +12,7 @@ import (
 	"felix/internal/judge/compare"
 	"felix/internal/judge/rank"
 	"felix/internal/record/runrecord"
-	"felix/internal/show/display"
+	"felix/internal/show/doc"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 )
@@ -20,24 +20,23 @@ import (
 // nothing stands in a table for what is unknown.
 const nothing = "-"
 
-// Column is a column of the table, with an entry for each of Ranking.Servers.
-type Column struct {
-	Heading string
-	Entries []string
-	Minor   bool // a narrow window may hide it
+// filled is a column of the table, with an entry for each of Ranking.Servers.
+type filled struct {
+	doc.Column
+	entries []string
 }
 
-// Columns returns the table, without the ranks and the names. It leaves out a figure that is known of no server, and the
+// columns returns the table, without the ranks and the names. It leaves out a figure that is known of no server, and the
 // numbers of trials if they are all the number of rounds.
-func Columns(r *rank.Ranking) []Column {
+func columns(r *rank.Ranking) []filled {
 	main := figureColumn(r, MetricLabel(r), func(s *rank.Server) rank.Figure { return s.Main }, true)
 	main.Heading += " [95 %]"
 	for i := range r.Servers {
-		main.Entries[i] = r.Servers[i].Provisos.After(main.Entries[i] + r.Servers[i].Arm.Capacity.RateSuffix())
+		main.entries[i] = r.Servers[i].Provisos.After(main.entries[i] + r.Servers[i].Arm.Capacity.RateSuffix())
 	}
-	columns := []Column{main}
-	addKnown := func(c Column) {
-		if slices.ContainsFunc(c.Entries, func(entry string) bool { return entry != nothing }) {
+	columns := []filled{main}
+	addKnown := func(c filled) {
+		if slices.ContainsFunc(c.entries, func(entry string) bool { return entry != nothing }) {
 			c.Minor = true
 			columns = append(columns, c)
 		}
@@ -52,9 +51,9 @@ func Columns(r *rank.Ranking) []Column {
 	addKnown(figureColumn(r, "CPU", func(s *rank.Server) rank.Figure { return s.CPU }, false))
 	addKnown(figureColumn(r, "RSS", func(s *rank.Server) rank.Figure { return s.Memory }, false))
 	addKnown(column(r, "threads", func(s *rank.Server) string { return cmp.Or(s.Threads, nothing) }))
-	return append(columns,
-		column(r, "anomalies", anomaliesText),
-		column(r, "guarantee", func(s *rank.Server) string { return shortPromise(s.Promise) }))
+	addKnown(column(r, "anomalies", anomaliesText))
+	addKnown(column(r, "guarantee", func(s *rank.Server) string { return shortPromise(s.Promise) }))
+	return columns
 }
 
 // trialsDiffer reports whether a figure comes from another number of trials than there were rounds.
@@ -65,16 +64,16 @@ func trialsDiffer(r *rank.Ranking) bool {
 // MetricLabel is the short name of the main metric.
 func MetricLabel(r *rank.Ranking) string { return r.Case.Label(r.Metric) }
 
-func column(r *rank.Ranking, heading string, entry func(*rank.Server) string) Column {
-	c := Column{Heading: heading}
+func column(r *rank.Ranking, heading string, entry func(*rank.Server) string) filled {
+	c := filled{Column: doc.Column{Heading: heading}}
 	for i := range r.Servers {
-		c.Entries = append(c.Entries, entry(&r.Servers[i]))
+		c.entries = append(c.entries, entry(&r.Servers[i]))
 	}
 	return c
 }
 
 // figureColumn has one unit, which suits the least figure.
-func figureColumn(r *rank.Ranking, label string, of func(*rank.Server) rank.Figure, withInterval bool) Column {
+func figureColumn(r *rank.Ranking, label string, of func(*rank.Server) rank.Figure, withInterval bool) filled {
 	least, metricUnit := math.Inf(1), ""
 	for i := range r.Servers {
 		if f := of(&r.Servers[i]); f.Known() {
@@ -156,33 +155,21 @@ func anomaliesText(s *rank.Server) string {
 	return phrase.Either(lookedForLosses, "none", nothing)
 }
 
-// tables returns the table for a terminal. If it is too wide, the last columns make a second one. A name that is too long
-// even for that stands above its row.
-func tables(r *rank.Ranking) (first, second display.Table) {
-	const movable = 2 // the anomalies and the guarantee
-	columns := Columns(r)
-	if first = table(r, columns); first.Fits() {
-		return first, second
-	}
-	return table(r, columns[:len(columns)-movable]), table(r, columns[len(columns)-movable:])
-}
-
-func table(r *rank.Ranking, columns []Column) display.Table {
+func table(r *rank.Ranking) doc.Table {
 	width := 0
 	for i := range r.Servers {
 		width = max(width, len(RankText(&r.Servers[i])))
 	}
 	key := func(place, name string) string { return fmt.Sprintf("%-*s %s", width, place, name) }
-	t := display.Table{Key: key("#", "server")}
-	for _, c := range columns {
-		t.Header = append(t.Header, c.Heading)
-	}
+	t := doc.Table{Columns: []doc.Column{{Heading: key("#", "server")}}}
 	for i := range r.Servers {
-		row := display.Row{Case: key(RankText(&r.Servers[i]), r.Servers[i].Name)}
-		for _, c := range columns {
-			row.Columns = append(row.Columns, c.Entries[i])
+		t.Rows = append(t.Rows, []string{key(RankText(&r.Servers[i]), r.Servers[i].Name)})
+	}
+	for _, c := range columns(r) {
+		t.Columns = append(t.Columns, c.Column)
+		for i, entry := range c.entries {
+			t.Rows[i] = append(t.Rows[i], entry)
 		}
-		t.Rows = append(t.Rows, row)
 	}
 	return t
 }

@@ -11,31 +11,12 @@ import (
 	"felix/internal/judge/effect"
 	"felix/internal/plan/casekey"
 	"felix/internal/record/runrecord"
-	"felix/internal/show/display"
+	"felix/internal/show/doc"
 	"felix/internal/small/phrase"
 )
 
-// EffectsHeadlines names the largest clear effect on each figure that has one, as "fanout 1 -> 10: p50 x2.90 [2.50, 3.40] n=140".
-func EffectsHeadlines(fs effect.Figures) (lines []string) {
-	for _, f := range fs {
-		e, ok := largestClear(&f)
-		if !ok {
-			continue
-		}
-		line := fmt.Sprintf("%s: %s %s n=%d", step(&e), f.Label, ratioText(e.Cell), e.Pairs)
-		if len(e.DependsOn) > 0 {
-			line += ", depending on " + otherFactors(&e)
-		}
-		if e.Unequal {
-			line += runrecord.UnequalSuffix
-		}
-		lines = append(lines, line+e.Unvaried.Suffix())
-	}
-	return lines
-}
-
-// EffectsSentences is EffectsHeadlines in words, for the title of a page that has the intervals in its tables.
-func EffectsSentences(fs effect.Figures) (sentences []string) {
+// EffectsHeadlines names the largest clear effect on each figure that has one. The tables have its interval.
+func EffectsHeadlines(fs effect.Figures) (sentences []string) {
 	for _, f := range fs {
 		e, ok := largestClear(&f)
 		if !ok {
@@ -64,46 +45,31 @@ func largestClear(f *effect.Figure) (effect.Effect, bool) {
 	return slices.MaxFunc(candidates, func(a, b effect.Effect) int { return cmp.Compare(a.Size(), b.Size()) }), true
 }
 
-// WriteEffects writes the title, table and notes of each figure.
-func WriteEffects(fs effect.Figures, p *display.Document) {
-	const remarkWidth = 20 // the last column may wrap beyond this width
+// Effects has a table and its notes for each figure.
+func Effects(fs effect.Figures) (d doc.Document) {
 	for i := range fs {
 		f := &fs[i]
-		t := Effects(f)
-		if p.Format == display.Text && !t.Fits(remarkWidth) { // long levels get a line of their own
-			t.Heads[0] = ""
-			for _, row := range t.Rows {
-				t.Captions, row[0] = append(t.Captions, row[0]), ""
-			}
+		t := doc.Table{
+			Title: "what each factor does to " + f.Label + ", pooled over the cases that differ only in it",
+			Columns: []doc.Column{
+				{Heading: "factor"}, {Heading: "ratio [95 %]"}, {Heading: "cases", Right: true}, {Heading: "n", Right: true}, {Heading: "finding", Wraps: true},
+			},
+			Whole: true,
 		}
-		p.Title(EffectsTitle(f))
-		p.Table(t)
-		for _, note := range EffectsNotes(f) {
-			p.Paragraph("  ", note)
+		for k := range f.Effects {
+			e := &f.Effects[k]
+			t.Rows = append(t.Rows, []string{step(e), ratioText(e.Cell), strconv.Itoa(e.Cases), strconv.Itoa(e.Pairs), findingText(e)})
+		}
+		d = append(d, t)
+		for _, note := range effectsNotes(f) {
+			d = append(d, doc.Paragraph(note))
 		}
 	}
+	return d
 }
 
-// EffectsTitle says what Effects shows.
-func EffectsTitle(f *effect.Figure) string {
-	return "what each factor does to " + f.Label + ", pooled over the cases that differ only in it"
-}
-
-// Effects has a row for each effect.
-func Effects(f *effect.Figure) display.TextTable {
-	t := display.TextTable{
-		Heads: []string{"factor", "ratio [95 %]", "cases", "n", "finding"},
-		Left:  []bool{true, true, false, false, true},
-	}
-	for i := range f.Effects {
-		e := &f.Effects[i]
-		t.Rows = append(t.Rows, []string{step(e), ratioText(e.Cell), strconv.Itoa(e.Cases), strconv.Itoa(e.Pairs), findingText(e)})
-	}
-	return t
-}
-
-// EffectsNotes returns the lines below Effects. They show the largest dependence between each two factors, and what is not known.
-func EffectsNotes(f *effect.Figure) (notes []string) {
+// effectsNotes returns the lines below a table. They show the largest dependence between each two factors, and what is not known.
+func effectsNotes(f *effect.Figure) (notes []string) {
 	type example struct {
 		of         *effect.Effect
 		dependence *effect.Dependence

@@ -6,11 +6,12 @@ import (
 	"strconv"
 	"strings"
 
+	"felix/internal/judge/bycase"
 	"felix/internal/judge/compare"
 	"felix/internal/judge/suspect"
 	"felix/internal/plan/grid"
 	"felix/internal/record/runrecord"
-	"felix/internal/show/display"
+	"felix/internal/show/doc"
 	"felix/internal/small/phrase"
 )
 
@@ -65,12 +66,6 @@ func SuspectsFigure(r *suspect.Investigation) string {
 	return phrase.Either(r.Base.MainIsRate, "rate", r.Base.Main.Metric.Info().PlainName)
 }
 
-// SuspectsLegend says how to read the table. The case must have a trial.
-func SuspectsLegend(r *suspect.Investigation) string {
-	better := phrase.Either(r.Base.Main.Metric.HigherIsBetter(), "higher", "lower")
-	return fmt.Sprintf("What each change does to the %s, in n pairs with the case: %s is better.", SuspectsFigure(r), better)
-}
-
 // SuspectVerdict words what the pairs say of a row.
 func SuspectVerdict(row *suspect.Row) string {
 	if row.TailLever && row.Verdict != suspect.Lever {
@@ -83,39 +78,21 @@ func gainText(figure string, c compare.Cell) string {
 	return fmt.Sprintf("the %s is %s, n=%d", figure, c, c.Pairs)
 }
 
-// Suspects has the rows of r. With a positive width, a change that makes the table wider goes on in further rows.
-func Suspects(r *suspect.Investigation, width int) display.TextTable {
-	const change, leastChange, gap = 1, 20, 2
-	t := display.TextTable{
-		Heads: []string{"suspect", "change", phrase.Either(r.HasTail(), "p50", SuspectsFigure(r)), "interval"},
-		Left:  []bool{true, true, false, true},
+// suspectsTable has the levers first, so that a full screen cuts what is ruled out.
+func suspectsTable(r *suspect.Investigation) doc.Table {
+	better := phrase.Either(r.Base.Main.Metric.HigherIsBetter(), "higher", "lower")
+	t := doc.Table{
+		Title: fmt.Sprintf("What each change does to the %s, in n pairs with the case: %s is better.", SuspectsFigure(r), better),
+		Columns: []doc.Column{
+			{Heading: "suspect"}, {Heading: "verdict"}, {Heading: phrase.Either(r.HasTail(), "p50", SuspectsFigure(r)), Right: true}, {Heading: "interval"},
+		},
 	}
 	if r.HasTail() {
-		t.Heads, t.Left = append(t.Heads, "p99"), append(t.Left, false)
+		t.Columns = append(t.Columns, doc.Column{Heading: "p99", Right: true})
 	}
-	t.Heads, t.Left = append(t.Heads, "n", "verdict"), append(t.Left, false, true)
-	var rows [][]string
+	t.Columns = append(t.Columns, doc.Column{Heading: "n", Right: true}, doc.Column{Heading: "change", Wraps: true})
 	for i := range r.Rows {
-		rows = append(rows, suspectCells(r, &r.Rows[i]))
-	}
-	if width <= 0 {
-		t.Rows = rows
-		return t
-	}
-	for column, head := range t.Heads {
-		widest := len(head)
-		for _, row := range rows {
-			widest = max(widest, len(row[column]))
-		}
-		if column != change {
-			width -= widest + gap
-		}
-	}
-	for _, row := range rows {
-		for _, line := range display.Wrap(row[change], max(leastChange, width), "") {
-			row[change] = line
-			t.Rows, row = append(t.Rows, row), make([]string, len(row))
-		}
+		t.Rows = append(t.Rows, suspectCells(r, &r.Rows[i]))
 	}
 	return t
 }
@@ -126,72 +103,99 @@ func suspectCells(r *suspect.Investigation, row *suspect.Row) []string {
 	if len(row.Suspects) > 1 && !row.Undoes() && row.Verdict != suspect.Lever && !row.TailLever {
 		change = strings.Join(phrase.Distinct(phrase.Each(row.Suspects, func(s grid.Suspect) string { return s.Name })), ", ")
 	}
-	cells := []string{row.Name(), change, percent(row.Against), phrase.Either(row.Against.Enough, row.Against.Interval(), "-")}
+	cells := []string{row.Name(), SuspectVerdict(row), percent(row.Against), phrase.Either(row.Against.Enough, row.Against.Interval(), "-")}
 	if r.HasTail() {
 		cells = append(cells, percent(row.Tail))
 	}
-	return append(cells, strconv.Itoa(row.Against.Pairs), SuspectVerdict(row))
+	return append(cells, strconv.Itoa(row.Against.Pairs), change)
 }
 
-// SuspectsRemarks are the lines below the table. The case must have a valid trial.
-func SuspectsRemarks(r *suspect.Investigation) (remarks []display.Remark) {
-	add := func(label, format string, args ...any) {
-		remarks = append(remarks, display.Remark{Label: label, Text: fmt.Sprintf(format, args...)})
+func minorFact(label, format string, args ...any) doc.Fact {
+	return doc.Fact{Label: label, Text: fmt.Sprintf(format, args...), Minor: true}
+}
+
+// leverFacts says what the levers gain together, and how to try them.
+func leverFacts(r *suspect.Investigation) (facts doc.Facts) {
+	if i := slices.IndexFunc(r.Rows, func(row suspect.Row) bool { return row.TailLever }); i > 0 || i == 0 && r.Rows[0].Verdict == suspect.Lever {
+		facts = append(facts, minorFact("p99", "%s", leverText(&r.Rows[i], "p99", r.Rows[i].Tail)))
 	}
-	for _, s := range r.Counted {
-		add("ruled out", "%s: it %s", s.Name, s.Counter)
+	t := r.Together
+	if t == nil {
+		return facts
 	}
-	if t := r.Together; t != nil {
-		if levers := r.With(suspect.Lever); len(t.Suspects) > len(levers[0].Suspects) {
-			gain := "there are too few pairs to tell the gain"
-			if t.Against.Enough {
-				gain = gainText(SuspectsFigure(r), t.Against)
-			}
-			add("together", "with all levers that go together, %s", gain)
+	if levers := r.With(suspect.Lever); len(t.Suspects) > len(levers[0].Suspects) {
+		gain := "there are too few pairs to tell the gain"
+		if t.Against.Enough {
+			gain = gainText(SuspectsFigure(r), t.Against)
 		}
-		remarks = append(remarks, display.Remark{Label: "try", Text: leversCommand(r), Command: true})
+		facts = append(facts, minorFact("together", "with all levers that go together, %s", gain))
 	}
-	if i := slices.IndexFunc(r.Rows, func(row suspect.Row) bool { return row.TailLever }); i >= 0 {
-		add("p99", "%s", leverText(&r.Rows[i], "p99", r.Rows[i].Tail))
-	}
-	add("case", "%s: %s %s, n=%d", r.Base.Key, SuspectsFigure(r), r.Base.Main, r.Base.Main.N)
-	if r.Sliced {
-		add("load", "pairs in slices had --rate max in place of the flood, and rule out no queue or window")
-	}
-	if r.Relay != nil && r.Relay.Against.Pairs > 0 {
-		add("relay", "%s", relayText(r))
-	}
+	return append(facts, doc.Fact{Label: "try", Text: leversCommand(r), Command: true})
+}
+
+// suspectsCaveats returns what could change the answer.
+func suspectsCaveats(r *suspect.Investigation) (caveats doc.List) {
 	for _, row := range r.Rows {
-		if row.AtLength.Pairs > 0 {
-			add("short", "%s: its row is of short trials; at full length it has %s, n=%d", row.Name(), row.AtLength.Percent(), row.AtLength.Pairs)
-		}
-		for _, sentence := range row.Unvaried.Sentences() {
-			add("also", "%s: %s", SuspectChange(row.Suspects...), sentence)
-		}
 		if row.Obstacle != "" {
-			add("invalid", "%s: %s", SuspectChange(row.Suspects...), row.Obstacle)
+			caveats = append(caveats, fmt.Sprintf("invalid trials with %s: %s", SuspectChange(row.Suspects...), row.Obstacle))
 		}
-	}
-	if r.Undersized > 0 {
-		add("undersized", "no verdict rests on %s that only measured how fast buffers fill", phrase.Count(r.Undersized, "trial"))
 	}
 	if r.Base.Noisy > 0 {
-		add("noisy", "other programs disturbed %d of %s of the case", r.Base.Noisy, phrase.Count(r.Base.N, "trial"))
+		caveats = append(caveats, fmt.Sprintf("other programs disturbed %d of %s of the case", r.Base.Noisy, phrase.Count(r.Base.N, "trial")))
+	}
+	if r.Undersized > 0 {
+		caveats = append(caveats, "no verdict rests on "+phrase.Count(r.Undersized, "trial")+" that only measured how fast buffers fill")
+	}
+	return caveats
+}
+
+// caseFacts returns what else is known of the case, and what was not tested.
+func caseFacts(r *suspect.Investigation) doc.Facts {
+	facts := doc.Facts{{Label: "case", Text: fmt.Sprintf("%s: %s %s, n=%d", bycase.Describe(r.Base.Case.Case), SuspectsFigure(r), r.Base.Main, r.Base.Main.N)}}
+	for _, row := range r.Rows {
+		for _, sentence := range row.Unvaried.Sentences() {
+			facts = append(facts, minorFact("also", "%s: %s", SuspectChange(row.Suspects...), sentence))
+		}
+	}
+	if r.Relay != nil && r.Relay.Against.Pairs > 0 {
+		facts = append(facts, minorFact("relay", "%s", relayText(r)))
+	}
+	if len(r.Counted) > 0 {
+		names := phrase.Distinct(phrase.Each(r.Counted, func(s grid.Suspect) string { return s.Name }))
+		facts = append(facts, minorFact("ruled out", "by their counters: %s", phrase.List(names)))
 	}
 	inv := r.Grid.Investigation
 	inapplicable := slices.DeleteFunc(phrase.Distinct(inv.Inapplicable), func(name string) bool {
 		return slices.ContainsFunc(inv.Suspects, func(s grid.Suspect) bool { return s.Name == name })
 	})
 	if len(inapplicable) > 0 {
-		add("not tested", "this case or its server does not let us vary %s", phrase.List(inapplicable))
+		facts = append(facts, minorFact("not tested", "this case or its server does not let us vary %s", phrase.List(inapplicable)))
 	}
 	for _, s := range r.Refused {
-		add("not tested", "%s: latencydemo cannot run that alone", SuspectChange(s))
+		facts = append(facts, minorFact("not tested", "%s: latencydemo cannot run that alone", SuspectChange(s)))
 	}
-	if len(inv.FixedInQUIC) > 0 {
-		add("not tested", "quic-go has no setting for %s", phrase.List(inv.FixedInQUIC))
+	return facts
+}
+
+// methodFacts says how the suspects were judged.
+func methodFacts(r *suspect.Investigation) doc.Facts {
+	facts := doc.Facts{{Label: "case", Text: r.Base.Key}}
+	for _, s := range r.Counted {
+		facts = append(facts, minorFact("ruled out", "%s: it %s", s.Name, s.Counter))
 	}
-	return remarks
+	if r.Sliced {
+		facts = append(facts, minorFact("load", "pairs in slices had --rate max in place of the flood, and rule out no queue or window"))
+	}
+	for _, row := range r.Rows {
+		if row.AtLength.Pairs > 0 {
+			facts = append(facts, minorFact("short", "%s: its row is of short trials; at full length it has %s, n=%d",
+				row.Name(), row.AtLength.Percent(), row.AtLength.Pairs))
+		}
+	}
+	if fixed := r.Grid.Investigation.FixedInQUIC; len(fixed) > 0 {
+		facts = append(facts, minorFact("not tested", "quic-go has no setting for %s", phrase.List(fixed)))
+	}
+	return facts
 }
 
 func relayText(r *suspect.Investigation) string {
@@ -212,27 +216,14 @@ func leversCommand(r *suspect.Investigation) string {
 	return runrecord.Rerun(slices.Concat(c.Args(), inv.ServerArgs))
 }
 
-// SuspectsText returns all that an investigation ends with.
-func SuspectsText(r *suspect.Investigation) string {
-	const labelWidth = 12
-	var doc display.Document
-	doc.Paragraph("", SuspectsHeadline(r))
+// Suspects lays out the result of an investigation.
+func Suspects(r *suspect.Investigation) doc.Document {
+	headline := doc.Headline{Text: SuspectsHeadline(r)}
 	if r.Base == nil || r.Base.N == 0 {
-		return doc.String()
+		return doc.Document{headline}
 	}
-	doc.Blank()
-	doc.Paragraph("", SuspectsLegend(r))
-	doc.Table(Suspects(r, display.Width()))
-	doc.Blank()
-	for _, remark := range SuspectsRemarks(r) {
-		lines := display.WrapCommand(remark.Text, labelWidth)
-		if !remark.Command {
-			lines = display.Wrap(remark.Text, display.Width()-labelWidth, "")
-		}
-		doc.Line("%-*s%s", labelWidth, remark.Label, lines[0])
-		for _, line := range lines[1:] { // those of a command have their indentation
-			doc.Line("%s%s", phrase.Either(remark.Command, "", strings.Repeat(" ", labelWidth)), line)
-		}
+	return doc.Document{
+		headline, suspectsCaveats(r), leverFacts(r), suspectsTable(r), caseFacts(r),
+		doc.Details{Title: "How the suspects were judged", Blocks: doc.Document{methodFacts(r)}},
 	}
-	return doc.String()
 }

@@ -2,6 +2,7 @@ package table_test
 
 import (
 	stdcmp "cmp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,6 +13,7 @@ import (
 	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/doc"
 	"felix/internal/show/table"
 	"felix/internal/testkit/casetest"
 	_ "felix/internal/testkit/hermetic"
@@ -61,26 +63,42 @@ func judged(t *testing.T, pairs int, rates map[string]float64) *suspect.Investig
 
 func TestText(t *testing.T) {
 	const want = `lever: without transport.gso=off (FELIX_GSO), the rate is 100 % higher [100, 100], n=8
+try        latencydemo --payload 4096 --batch 64
 
 What each change does to the rate, in n pairs with the case: higher is better.
-suspect       change                                    rate  interval        n  verdict
-your setting  without transport.gso=off (FELIX_GSO)   +100 %  [+100, +100]    8  lever
-shards        broker.core_shards=2                   -40.0 %  [-51.2, -26.2]  4  harms
-more room     queue, packets                          +1.0 %  [0.0, +1.0]     6  ruled out
+suspect       verdict       rate  interval        n  change
+your setting  lever       +100 %  [+100, +100]    8  without transport.gso=off (FELIX_GSO)
+shards        harms      -40.0 %  [-51.2, -26.2]  4  broker.core_shards=2
+more room     ruled out   +1.0 %  [0.0, +1.0]     6  queue, packets
 
-ruled out   window: it blocked none of 900 packets
-try         latencydemo --payload 4096 --batch 64
-case        payload=4096 batch=64 fanout=1 load=flood acks=none transport.gso=off: rate 50.0 MB/s
-            [50.0, 50.0], n=13
-load        pairs in slices had --rate max in place of the flood, and rule out no queue or window
-relay       the case has 40 % [40, 40] of the rate of a relay that only copies bytes, n=6
-also        broker.core_shards=2: unequal server threads: 1 for the case; 2 for the change
-not tested  this case or its server does not let us vary acks
-not tested  quic-go has no setting for pacing
+case       batches of 64 x 4 KiB, transport.gso=off: rate 50.0 MB/s [50.0, 50.0], n=13
+also       broker.core_shards=2: unequal server threads: 1 for the case; 2 for the change
+relay      the case has 40 % [40, 40] of the rate of a relay that only copies bytes, n=6
+ruled out  by their counters: window
+not tested this case or its server does not let us vary acks
+`
+	const details = `
+How the suspects were judged:
+case       payload=4096 batch=64 fanout=1 load=flood acks=none transport.gso=off
+ruled out  window: it blocked none of 900 packets
+load       pairs in slices had --rate max in place of the flood, and rule out no queue or window
+not tested quic-go has no setting for pacing
 `
 	r := judged(t, 99, map[string]float64{"transport.gso=off": 50, "broker.core_shards=2": 60, "transport.packet_size=1452": 101, "probe=relay": 250})
-	if diff := cmp.Diff(want, table.SuspectsText(r)); diff != "" {
-		t.Errorf("-want +got:\n%s", diff)
+	for verbose, want := range map[bool]string{false: want, true: want + details} {
+		if diff := cmp.Diff(want, table.Suspects(r).Text(verbose)); diff != "" {
+			t.Errorf("verbose %t (-want +got):\n%s", verbose, diff)
+		}
+	}
+}
+
+func TestManySuspectsFitAScreen(t *testing.T) {
+	r := judged(t, 99, map[string]float64{"transport.gso=off": 50})
+	r.Rows[0].Suspects[0].Source = strings.Repeat("long ", 12)
+	r.Rows = append(r.Rows, slices.Repeat(r.Rows[1:], 20)...)
+	got := table.Suspects(r).Text(false)
+	if strings.Count(got, "\n") != doc.MaxLines || !strings.Contains(got, "\nyour setting  lever ") || !strings.Contains(got, "\ntry ") {
+		t.Errorf("want %d lines with the lever and its command:\n%s", doc.MaxLines, got)
 	}
 }
 
@@ -124,8 +142,8 @@ func TestRoundsWithoutArms(t *testing.T) {
 			records = append(records, r)
 		}
 	}
-	text := table.SuspectsText(suspect.Investigate(g, records))
-	for _, want := range []string{"lever: without transport.gso=off, the rate is 100 % higher", "-20.0 %  -             12  open", "undersized  no verdict rests on 12 trials"} {
+	text := table.Suspects(suspect.Investigate(g, records)).Text(false)
+	for _, want := range []string{"lever: without transport.gso=off, the rate is 100 % higher", "open     -20.0 %  -             12", "  - no verdict rests on 12 trials"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in:\n%s", want, text)
 		}

@@ -58,7 +58,10 @@ func (t Table) writeCases(p *display.Document) {
 		p.Paragraph("", line)
 	}
 	t.writeConclusion(p, caveats, differing)
-	WriteEffects(figures, p)
+	if effects := Effects(figures); len(effects) > 0 {
+		p.Blank()
+		p.WriteString(phrase.Either(t.Format == display.Markdown, effects.Markdown(), effects.Text(true)))
+	}
 	for _, s := range sections(t.Cases) {
 		s.nameFactors = nameFactors
 		s.commonCaveats = caveats

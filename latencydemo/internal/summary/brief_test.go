@@ -230,6 +230,7 @@ func TestADisturbanceIsToldOnce(t *testing.T) {
 		r.Warn(finding.CodeOwnDelays.Warning("own delays: the bench was late"))
 	}
 	onlyAcks := func(r *runrecord.Record) { r.OwnDelays = &runrecord.OwnDelays{AckRTT: r.OwnDelays.EndToEnd} }
+	others := func(r *runrecord.Record) { r.Bottleneck = &runrecord.Bottleneck{Code: runrecord.BottleneckOthers} }
 	pause := func(r *runrecord.Record) { r.Warn(finding.CodePauses.Warning("2 pauses")) }
 	episode := func(cause runrecord.EpisodeCause) func(*runrecord.Record) {
 		return func(r *runrecord.Record) {
@@ -246,14 +247,14 @@ func TestADisturbanceIsToldOnce(t *testing.T) {
 		{[]func(*runrecord.Record){late, onlyAcks}, nil},
 		{[]func(*runrecord.Record){light, pause, machine}, []string{"slow period"}},
 		{[]func(*runrecord.Record){light, pause, machine, late}, []string{"from our clients"}},
-		{[]func(*runrecord.Record){heavy, pause, machine, late}, []string{"NOISY"}},
+		{[]func(*runrecord.Record){heavy, pause, machine, late, others}, []string{"NOISY"}},
 		{[]func(*runrecord.Record){heavy, machine, server}, []string{"NOISY", "slow period", "server stopped"}},
 	} {
 		r := referenceRecords(t)[0]
 		for _, edit := range tt.edits {
 			edit(r)
 		}
-		told := regexp.MustCompile(`NOISY|noisy: .* %|from our clients|own delays|pauses|slow period|server stopped`)
+		told := regexp.MustCompile(`NOISY|noisy: .* %|from our clients|own delays|pauses|slow period|server stopped|bottleneck`)
 		if diff := cmp.Diff(tt.want, told.FindAllString(printed(r, false), -1)); diff != "" {
 			t.Errorf("(-want +got):\n%s\n%s", diff, printed(r, false))
 		}

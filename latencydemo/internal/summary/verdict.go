@@ -38,7 +38,9 @@ func (s *summary) verdict(verbose bool) {
 	if !s.run.Valid && figure != "" && !restReplacesResult {
 		s.Line("do not use", "%s   %s", figure, text)
 	}
-	PrintBottleneck(s.Page, s.run.Bottleneck.Lines())
+	if b := s.run.Bottleneck; verbose || b == nil || b.Code != runrecord.BottleneckOthers || len(heavyThefts(s.run)) == 0 { // NOISY says it
+		PrintBottleneck(s.Page, b.Lines())
+	}
 	s.path()
 	PrintPromise(s.Page, s.run.Case.System, s.run.Promise.String())
 	if text := protocolOf(s.run.Config.System); text != "" {

@@ -45,6 +45,9 @@ func (r *runner) checkInvestigation() error {
 			return cli.Usagef("leave it out", "--%s cannot be used with an investigation, which chooses each trial from those before", flag)
 		}
 	}
+	if !r.investigates() && r.opts.verbose {
+		return cli.Usagef("leave it out", "--verbose is for an investigation: the table of a grid has all its cases anyway")
+	}
 	if r.investigates() && r.opts.Flags.Changed("allow-undersized") {
 		return cli.Usagef("leave it out", "--allow-undersized cannot be used with an investigation: such a run only measures how fast buffers fill")
 	}
@@ -118,7 +121,7 @@ func (v investigation) run() (*absolute.RunVerdict, error) {
 	}
 	result := v.result()
 	if s.Stop.Hard.Err() == nil {
-		fmt.Fprint(v.Stdout, table.SuspectsText(result))
+		fmt.Fprint(v.Stdout, table.Suspects(result).Text(v.opts.verbose))
 	}
 	v.Logf("%s recorded; session %s in %s", phrase.Count(len(s.Done), "trial"), s.Stored.SessionID, s.Stored.Dir)
 	if len(result.With(suspect.Open)) > 0 && (v.outOfTime || v.stopRequested()) {

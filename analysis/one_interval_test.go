@@ -218,3 +218,12 @@ func TestPairsHaveOneInterval(t *testing.T) {
 		t.Errorf("the draws lack a finding: %s", diff)
 	}
 }
+
+func TestPairsBesideAProbeHaveOneInterval(t *testing.T) {
+	const dir = "../results/reference/relay-4k"
+	c, err := claim.Parse([]byte(flatOutput(t, "claim", dir)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantInFlat(t, "the comparison", plainOutput(t, "compare", dir, "--by", "probe", "--against", "relay"), c.Change().Interval())
+}

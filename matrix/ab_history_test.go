@@ -34,7 +34,7 @@ func TestHistoryGateMeasuresEveryCase(t *testing.T) {
 	b.want(2, "fixed numbers of pairs", append(args, "--within", "2%")...)
 	b.want(2, "budget 1ns: stopping", append(args, "--looks", fmt.Sprint(pairs), "--budget", "1ns", "--session", dir)...)
 	// The verdict gives head as base times the paired change. A table of medians below it gave head a second figure.
-	if printed := b.want(1, `^FAIL(?s:.*) 7 +`, "ab", "--resume", dir, "--no-report"); strings.Contains(printed, "of 28 trials") {
+	if printed := b.want(1, `^FAIL(?s:.*) 7 +`, "ab", "--resume", dir, "--no-report"); strings.Contains(printed, "p50 [95 %]") {
 		t.Errorf("want only the table of the verdict:\n%s", printed)
 	}
 	if diff := cmp.Diff(map[int]int{64: 2 * (1 + pairs), 128: 2 * (1 + pairs)}, b.trialsByPayload(dir)); diff != "" {

@@ -1,10 +1,12 @@
 package compare
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strings"
 
+	"felix/internal/judge/bycase"
 	"felix/internal/judge/compare"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/pairing"
@@ -37,7 +39,7 @@ type gateTests struct {
 	armFactors []string
 	reversed   bool // the gate's base is the head of the comparison
 
-	ranked map[runrecord.Metric]*compare.Cell // of a ranking, which has one case
+	cells map[runrecord.Metric]*compare.Cell // of a single case, in place of figures
 }
 
 func (g *Gate) between(base, head string) gateTests {
@@ -45,12 +47,22 @@ func (g *Gate) between(base, head string) gateTests {
 		return gateTests{}
 	}
 	if r, isRanking := g.Result.(*rank.Ranking); isRanking {
-		return gateTests{ranked: map[runrecord.Metric]*compare.Cell{r.Metric: r.Between(base, head)}}
+		return gateTests{cells: map[runrecord.Metric]*compare.Cell{r.Metric: r.Between(base, head)}}
 	}
 	tests := g.from(base, head)
 	if len(tests.figures) == 0 {
 		tests = g.from(head, base)
 		tests.reversed = true
+	}
+	return tests
+}
+
+// besideProbe returns the cells that latencydemo --against gives a case and its probe, in either order.
+func besideProbe(base, head *bycase.MeasuredCase) gateTests {
+	tests := gateTests{cells: map[runrecord.Metric]*compare.Cell{}}
+	for _, m := range base.Case.ComparedMetrics() {
+		pairs, level := bycase.PairsOf(base, head, m), pairing.LevelBesideProbe(base.Case.Case, cmp.Or(base.Case.Probe, head.Case.Probe), m)
+		tests.cells[m] = new(pairs.Sample(compare.Pairs).At(level))
 	}
 	return tests
 }
@@ -95,7 +107,7 @@ func (g gateTests) figure(key string, metric runrecord.Metric) *verdict.MetricRe
 func (g gateTests) cell(key string, metric runrecord.Metric) *compare.Cell {
 	switch r := g.figure(key, metric); {
 	case r == nil:
-		return g.ranked[metric]
+		return g.cells[metric]
 	case g.reversed:
 		return new(r.Swapped())
 	default:

@@ -16,6 +16,7 @@ import (
 	"felix/internal/judge/unvaried"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/record/store"
 )
 
 // Levels compares the values of one parameter within a session, such as payload=256 and payload=4096.
@@ -106,6 +107,9 @@ func compareLevels(session Side, rounds *effect.Rounds, groups []*group, factor,
 			c.Missing = append(c.Missing, Missing{Cell: g.Name, Key: base.Key, Why: why})
 		default:
 			m := Matched{Name: g.Name, Base: base, Head: head, gate: tests}
+			if factor == "probe" && session.Session != nil && session.Session.Kind == store.SessionKindSingle && m.whyNoPairs() == "" {
+				m.gate = besideProbe(base, head)
+			}
 			matched = append(matched, m)
 			c.Rows = append(c.Rows, m.compareInPairs(m.newRows(), rounds, factor)...)
 		}

@@ -242,7 +242,7 @@ func (m *Matched) compareInPairs(rows []Row, rounds *effect.Rounds, factor strin
 		r := &rows[i]
 		r.sample, r.DroppedPairs = bycase.SampleOf(m.Base, m.Head, r.Metric), bycase.PairsOf(m.Base, m.Head, r.Metric).Lost
 		r.tested, r.ofGate, r.besideGate = m.gate.cell(r.Key, r.Metric), m.gate.figure(r.Key, r.Metric), len(m.gate.figures) > 0
-		if r.isEffect() {
+		if r.isEffect() && r.tested == nil {
 			r.tested = new(rounds.Between(factor, m.Base, m.Head))
 		}
 		if !m.gate.countSlow(r) {

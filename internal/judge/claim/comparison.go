@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"felix/internal/judge/bycase"
-	"felix/internal/judge/compare"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
@@ -173,9 +172,7 @@ func (c *comparison) emptyClaim(metric runrecord.Metric, first pairing.Pair) (*C
 		out.Unequal = runrecord.PromiseDifference(first.Base.PromiseAs(c.base), first.Head.PromiseAs(c.head))
 	}
 	if c.experiment == nil { // as latencydemo --against has printed it
-		figures := runrecord.ProbeMetrics(&first.Head.Case.Case, probe)
-		role := compare.RoleAt(slices.IndexFunc(figures, func(f runrecord.MetricInfo) bool { return f.Metric == metric }))
-		level := compare.OneCase(len(figures)).SequentialLevel(role, 0)
+		level := pairing.LevelBesideProbe(first.Head.Case.Case, probe, metric)
 		out.Sequential = &Levels{level.Within, level.Risk}
 	}
 	return out, nil

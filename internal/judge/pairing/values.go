@@ -2,9 +2,11 @@ package pairing
 
 import (
 	"math"
+	"slices"
 
 	"felix/internal/judge/compare"
 	"felix/internal/judge/stat"
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 )
@@ -103,6 +105,13 @@ func (v *Values) Sample(d compare.Design) compare.Sample {
 	base, head := v.Sides(stat.Median)
 	s.Base, s.Head = stat.Median(base), stat.Median(head)
 	return s
+}
+
+// LevelBesideProbe returns the level that a metric has in the table of latencydemo --against, which holds the case c against a probe.
+func LevelBesideProbe(c workload.Case, probe workload.Probe, m runrecord.Metric) compare.Level {
+	figures := runrecord.ProbeMetrics(&c, probe)
+	role := compare.RoleAt(slices.IndexFunc(figures, func(f runrecord.MetricInfo) bool { return f.Metric == m }))
+	return compare.OneCase(len(figures)).SequentialLevel(role, 0)
 }
 
 // Losses counts the pairs that give a test nothing, because a trial is not valid or lacks the figure.

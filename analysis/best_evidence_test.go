@@ -23,11 +23,12 @@ import (
 type archive struct {
 	developer
 	old, new string
+	spoil    func(*runrecord.Record) // each trial of head in pairs; may be nil
 }
 
 func newArchive(t *testing.T) *archive {
 	t.Chdir(t.TempDir())
-	return &archive{developer{t: t, now: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)}, strings.Repeat("a", 40), strings.Repeat("b", 40)}
+	return &archive{developer{t: t, now: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)}, strings.Repeat("a", 40), strings.Repeat("b", 40), nil}
 }
 
 func (a *archive) begin(name string, kind store.SessionKind, commit string) *store.Session {
@@ -73,6 +74,9 @@ func (a *archive) pairs(name string, pairs int, ratio float64, ended bool, set [
 				us := 1000 * (1 + 0.25*float64(pair%4)) * (1 + float64(i)*(ratio-1+0.004*float64(pair%3-1)))
 				r := a.trial(s, *arm.Build.Commit, payload, us)
 				r.Arm, r.Pair = &arm.Name, &pair
+				if i > 0 && a.spoil != nil {
+					a.spoil(r)
+				}
 				a.check(store.Append(s.RecordsPath(), r))
 			}
 		}
@@ -117,6 +121,16 @@ func TestTwoCommitsHaveOneAnswer(t *testing.T) {
 			a.pairs("killed", 12, 1.4, false, nil, 64)
 			return ` 30.0 % higher.* from the pairs in finished`
 		},
+		"the commits of a gate, named in the other order": func(a *archive) string {
+			a.pairs("gate", 12, 1.25, true, nil, 64)
+			a.old, a.new = a.new, a.old
+			return `^\S+ is better than .* 20.0 % lower.* from the pairs in gate`
+		},
+		"a decided case in an older gate, which a newer one has only begun": func(a *archive) string {
+			a.pairs("older", 12, 1.2, true, nil, 64, 128)
+			a.pairs("newer", 2, 1, true, nil, 64)
+			return ` 4 of 4 figures come from the pairs in older `
+		},
 		"pairs that differ in a setting too": func(a *archive) string {
 			a.plain("before", a.old, 5, 1000, calm, 64)
 			a.plain("after", a.new, 5, 1000, calm, 64)
@@ -126,9 +140,19 @@ func TestTwoCommitsHaveOneAnswer(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := newArchive(t)
-			a.runs(fmt.Sprintf("compare %.9s %.9s", a.old, a.new), 0, story(a))
+			want := story(a)
+			a.runs(fmt.Sprintf("compare %.9s %.9s", a.old, a.new), 0, want)
 		})
 	}
+}
+
+func TestFaultsInPairsCountBesideSoundSessions(t *testing.T) {
+	a := newArchive(t)
+	a.plain("before", a.old, 5, 1000, 0.002, 64)
+	a.plain("after", a.new, 5, 1000, 0.002, 64)
+	a.spoil = func(r *runrecord.Record) { r.Valid, r.Reasons = false, []string{"shortfall: 3"} }
+	a.pairs("gate", 8, 1, true, nil, 64)
+	a.runs(fmt.Sprintf("compare %.9s %.9s", a.old, a.new), 1, `^after is worse than before: .* 8 of 13 trials of head`)
 }
 
 func TestTheWorstHeadComesFirst(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 // Compare compares two sides by the best evidence that is stored: their own trials, and the sessions that have both in pairs.
 func Compare(resultsDir string, base, head compare.Side, say load.Say) (*compare.Comparison, error) {
 	var sessions []compare.Paired
-	for _, p := range slices.Concat(ownPairs(base, head), laterPairs(resultsDir, base, head), pairsOfCommits(resultsDir, base, head)) {
+	for _, p := range slices.Concat(laterPairs(resultsDir, base, head), pairsOfCommits(resultsDir, base, head), ownPairs(base, head)) {
 		if slices.ContainsFunc(sessions, func(known compare.Paired) bool { return known.Session.SessionID == p.Session.SessionID }) {
 			continue
 		}

@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/experiment/ratesearch"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
-	"felix/internal/session/design"
 	"felix/internal/testkit/racetest"
 	"felix/internal/testkit/servertest"
 	"felix/latencydemo/bench"
@@ -123,7 +123,7 @@ func TestCapacityKeepsASlowServerWarm(t *testing.T) {
 		t.Fatalf("%v\n%s", err, &stderr)
 	}
 	first, second := &trials[0], &trials[1]
-	if first.ServerID == "" || first.ServerID != second.ServerID || first.Case.Rate != design.FirstRate || second.Case.Rate == first.Case.Rate {
+	if first.ServerID == "" || first.ServerID != second.ServerID || first.Case.Rate != ratesearch.FirstRate || second.Case.Rate == first.Case.Rate {
 		t.Errorf("servers %q and %q at %v and %v messages/s", first.ServerID, second.ServerID, first.Case.Rate, second.Case.Rate)
 	}
 	if strings.Count(stderr.String(), "warming redis up for 300ms") != 1 {

@@ -58,7 +58,7 @@ func TestBudgetCountsFitting(t *testing.T) {
 		t.Fatal(err)
 	}
 	gate := b.gateFile(oneCell + "cost_grids: [churn.yml]\n")
-	_, _, stderr := b.ab("ab", append(twoBinaries(b), "--gate", gate, "--no-report", "--timeout", "2s", "--budget", "4s")...)
+	_, _, stderr := b.ab("ab", append(twoBinaries(b), "--gate", gate, "-v", "--no-report", "--timeout", "2s", "--budget", "4s")...)
 	if !strings.Contains(stderr, "budget 4s: stopping") || strings.Contains(stderr, "pair 1 ") {
 		t.Errorf("want no pair after the one that warms up:\n%s", stderr)
 	}

@@ -70,7 +70,7 @@ func TestLongCaseInThePlan(t *testing.T) {
 		want  string
 	}{
 		{withLongCase, nil, 0, `2  long  4m per pair`},
-		{withLongCase, []string{"--grid", "ci-long"}, 0, `a pass takes at least 4m`},
+		{withLongCase, []string{"--grid", "ci-long"}, 0, `duration +about 4m`},
 		{withLongCase, []string{"--pairs", "10"}, 0, `left out .* the long case, which needs two sides`},
 		{withLongCase, []string{"--grid", "ci-long", "--canary", "20%"}, 2, `the long case needs two sides`},
 		{"long: " + short, nil, 2, `want a duration of at least 25s`},

@@ -80,7 +80,7 @@ func TestABResume(t *testing.T) {
 			}
 			b.env = append(b.env, "FAKE_AB=none")
 			code, stdout, stderr := b.call("ab", "--resume", dir)
-			if code != tt.code || !strings.Contains(stdout, tt.says) || !strings.Contains(stderr, "pairs already") {
+			if code != tt.code || !strings.Contains(stdout, tt.says) || !strings.Contains(stderr, "trials already") {
 				t.Fatalf("exit code %d, want %d and %q:\n%s%s", code, tt.code, tt.says, stdout, stderr)
 			}
 			x, err := gate.ReadExperiment(dir)
@@ -204,7 +204,7 @@ func TestABNoiseFloor(t *testing.T) {
 }
 
 // A canary slows head by a share of what base did in the discarded pair. If base's trial has no result, the experiment ends
-// at once and does not measure the other cells first. --resume runs this pair again.
+// after that pair and does not measure the other cells first. --resume runs this pair again.
 func TestABCanaryWithoutBase(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
@@ -213,15 +213,18 @@ func TestABCanaryWithoutBase(t *testing.T) {
 	for first(seed) != pairing.Base || first(seed+1) != pairing.Base {
 		seed++
 	}
-	for _, tt := range []struct{ fake, says string }{
-		{"all:lose", "canary: the first trial of base has no"},
-		{"all:interrupt", "resume with: matrix ab --resume"},
+	for _, tt := range []struct {
+		fake, says string
+		records    int
+	}{
+		{"all:lose", "canary: the first trial of base has no", 2},
+		{"all:interrupt", "resume with: matrix ab --resume", 1},
 	} {
 		b := newBench(t, "FAKE_AB="+tt.fake)
 		dir := filepath.Join(b.dir, "s")
 		code, _, stderr := b.ab("ab", "--bin", executable(t), "--canary", "20%", "--gate", b.gateFile(""), "--session-dir", dir, "--seed", fmt.Sprint(seed))
-		if records, _ := b.records(dir); code != 2 || !strings.Contains(stderr, tt.says) || len(records) != 1 {
-			t.Errorf("%s: exit code %d, %d records; want 2, 1 and %q:\n%s", tt.fake, code, len(records), tt.says, stderr)
+		if records, _ := b.records(dir); code != 2 || !strings.Contains(stderr, tt.says) || len(records) != tt.records {
+			t.Errorf("%s: exit code %d, %d records; want 2, %d and %q:\n%s", tt.fake, code, len(records), tt.records, tt.says, stderr)
 		}
 		b.env = append(b.env, "FAKE_AB=none")
 		if code, stdout, stderr := b.call("ab", "--resume", dir); code != 1 || !strings.Contains(stdout, "FAIL") {

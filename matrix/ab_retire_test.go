@@ -21,7 +21,7 @@ func TestABRetiresCells(t *testing.T) {
 	gateName, dir := b.gateFile("retire: true\nmemory: true\nlimits: [p50 < 200us]\n"), filepath.Join(b.dir, "s")
 	code, stdout, stderr := b.ab("ab", "--bin", executable(t), "--head-set", "env.ARM=head", "--gate", gateName,
 		"--looks", "8,11", "--seed", "5", "--session-dir", dir)
-	if code != 3 || strings.Count(stderr, "needs no more pairs") != 1 || !strings.Contains(stdout, "p50 < 200us") {
+	if code != 3 || strings.Count(stderr, "decided: ") != 1 || !strings.Contains(stdout, "p50 < 200us") {
 		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 	wantTrials := func() {

@@ -57,11 +57,13 @@ func TestABSettlesSessions(t *testing.T) {
 		b.want(2, says, strings.Fields(args)...)
 	}
 
-	b.want(3, `before 1 of the 2 unclear cases had a pair(?s:.*)env.GOGC=77`, "ab", "old", "new", "--budget", "1ns")
+	b.env = append(slices.Clone(plainEnv), "FAKE_AB=head:slow head:interrupt-later")
+	b.want(3, `before 1 of the 2 unclear cases had a pair(?s:.*)env.GOGC=77`, "ab", "old", "new")
+	b.env = plainEnv
 	if err := os.Rename(filepath.Join(b.dir, "results"), filepath.Join(b.dir, "moved")); err != nil {
 		t.Fatal(err)
 	}
-	b.want(1, `^FAIL(?s:.*)recorded +1 pair already`, "ab", "moved/old", "moved/new")
+	b.want(1, `^FAIL(?s:.*)recorded +3 trials already`, "ab", "moved/old", "moved/new")
 	b.wantComparison(`^new is worse than old in 4 of 4 figures(?s:.*)10 pairs +worse`, "moved/old", "moved/new")
 	b.wantComparison(`^old is better than new in 4 of 4 figures`, "moved/new", "moved/old")
 	b.want(1, `^new is worse than old.*\n.*nothing was measured`, "ab", "moved/old", "moved/new")

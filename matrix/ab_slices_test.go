@@ -35,7 +35,7 @@ func pairsInSlices(t *testing.T, bin string) {
 			b.file("g.yml", "why: a test\nsizes: {duration: 100ms, warmup: 0, idle_timeout: 30s, allow_undersized: true}\n"+
 				"blocks:\n- base: {payload: 1024, batch: 4, load: saturate}\n")
 			b.file("gate.yml", "grids: [g.yml]\nlooks: [6]\nmetrics: [delivered_bytes_per_sec]\nfail_margin: 10\npass_margin: 10\n")
-			_, stdout, stderr := b.call(slices.Concat(server(t), []string{"--bin", bin}, flags)...)
+			_, stdout, stderr := b.call(slices.Concat(server(t), []string{"-v", "--bin", bin}, flags)...)
 			if !strings.Contains(stderr, "pair 1 of") {
 				t.Fatalf("no second pair:\n%s%s", stdout, stderr)
 			}

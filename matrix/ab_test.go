@@ -227,7 +227,7 @@ func TestABPlan(t *testing.T) {
 	for _, want := range []string{
 		`gate +presets/gate.yml: fails if head is significantly more than 5 % worse,\s+passes if significantly less than 10 % \(alpha 0.05, 71 tests\)`, `head +binary .* env.ARM=head`,
 		`(?s)cases +5.*scouts +13.*several-cpus|cases +6.*several-cpus.*scouts +12`, // by the cores of the machine
-		`ci-saturate fanout=10`, `pairs +up to 30 of every case`, `only after 12, 20 or 30 pairs`, `a pass takes at least 12 pairs, or about \d+m`,
+		`ci-saturate fanout=10`, `pairs +up to 30 of every case`, `only after 12, 20 or 30 pairs`, `a pass takes at least 12 pairs(?s:.*)duration +about \d+m`,
 	} {
 		wantMatch(t, stdout, want)
 	}
@@ -241,7 +241,7 @@ func TestABBudget(t *testing.T) {
 	b := newBench(t, "FAKE_AB=none")
 	args := append(twoBinaries(b), "--gate", b.gateFile(oneCell), "--sentinel", "0", "--cooldown", "0", "--session-dir", filepath.Join(b.dir, "s"))
 	code, _, stderr := b.ab("ab", append(args, "--budget", "1ms")...)
-	if code != 2 || !strings.Contains(stderr, "may be too short") || strings.Contains(stderr, "pair 0, discarded") {
+	if code != 2 || !strings.Contains(stderr, "may be too short") || strings.Contains(stderr, "pair 0 of") {
 		t.Errorf("exit code %d\n%s", code, stderr)
 	}
 	if err := os.RemoveAll(filepath.Join(b.dir, "s")); err != nil {

@@ -187,7 +187,7 @@ func TestCaseFlagsApplyToEveryCase(t *testing.T) {
 	grid := b.file("g.yml", "why: a test\ntrials: 1\nblocks:\n  - factors: {payload: [64, 128], fanout: [1, 2], system.qos: [0, 1]}\n")
 	run := []string{"run", "--grid", grid, "--system", "mqtt", "--fanout", "3", "--system-set", "qos=2", "--duration", "2s"}
 	b.want(0, `2 of 2 trials recorded`, append(run, "--bin", executable(t), "--session", "s", "--cooldown", "0")...)
-	b.want(0, `recorded +2 of 2`, append(run, "--resume", "s", "--dry-run")...)
+	b.want(0, `recorded +2 trials already\n`, append(run, "--resume", "s", "--dry-run")...)
 	records, _ := b.records(filepath.Join(b.dir, "s"))
 	for _, r := range records {
 		if r.Case.Fanout != 3 || r.Case.SystemSet["qos"] != "2" {

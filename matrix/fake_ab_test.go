@@ -156,6 +156,10 @@ func fakePair(args []string) int {
 		failures.WriteFailure(os.Stderr, finding.CodeCrash.Errorf("the server has ended"))
 		return 3
 	}
+	if does["kill-matrix"] && countBegun()%killsEvery == 0 {
+		_ = syscall.Kill(os.Getppid(), syscall.SIGKILL)
+		return 1
+	}
 	if does["tell-pass"] {
 		writeState("pass-"+os.Getenv("DB_PASS"), fmt.Sprint(head))
 	}
@@ -237,6 +241,7 @@ func fakePair(args []string) int {
 	if does["lose"] {
 		r.Valid, r.Reasons = false, []string{"subscriber 0.0: 7 of 1048576 expected messages unaccounted"}
 	}
+	does["interrupt"] = does["interrupt"] || does["interrupt-later"] && seed == 3
 	if does["wait"] && seed == 3 || does["hang-in-churn"] && c.Churn > 0 || does["hang-in-profile"] && *profiles != "" || does["interrupt"] { // waits until it is interrupted
 		got := make(chan os.Signal, 1)
 		signal.Notify(got, os.Interrupt)

@@ -164,12 +164,8 @@ func behave(behaviour string, c workload.Case, seed uint64, out string) int {
 			r.Host.Noise.Grade = "noisy"
 		}
 	case "hold": // from the given number of trials on, none ends
-		if f, err := os.OpenFile(filepath.Join(os.Getenv("FAKE_STATE"), "begun"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644); err == nil {
-			_, _ = f.WriteString(".")
-			begun, _ := f.Seek(0, io.SeekEnd)
-			if limit, _ := strconv.ParseInt(words[1], 10, 64); begun >= limit {
-				<-time.After(time.Minute)
-			}
+		if limit, _ := strconv.ParseInt(words[1], 10, 64); countBegun() >= limit {
+			<-time.After(time.Minute)
 		}
 	case "slow":
 		<-time.After(1500 * time.Millisecond)
@@ -210,6 +206,18 @@ func behave(behaviour string, c workload.Case, seed uint64, out string) int {
 		return 1
 	}
 	return 0
+}
+
+// countBegun returns how many trials have called it, including this one. Trials that overlap get different numbers.
+func countBegun() int64 {
+	f, err := os.OpenFile(filepath.Join(os.Getenv("FAKE_STATE"), "begun"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
+	if err != nil {
+		panic(err)
+	}
+	defer f.Close()
+	_, _ = f.WriteString(".")
+	begun, _ := f.Seek(0, io.SeekCurrent)
+	return begun
 }
 
 // count returns how many trials with that payload have begun, including this one. It needs no lock, because trials do not

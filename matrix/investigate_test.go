@@ -13,7 +13,7 @@ import (
 	"felix/matrix/internal/cmd"
 )
 
-// Real trials, a resumed session and the page. What the trials show is for the simulations of package design.
+// Real trials, a resumed session and the page. What the trials show is for the simulations of package experiment.
 func TestInvestigation(t *testing.T) {
 	racetest.Heavy(t)
 	b := newBench(t)

@@ -23,8 +23,8 @@ func TestADryRunForeseesTheSession(t *testing.T) {
 		code int
 		says string
 	}{
-		{rabbit, 0, `budget 1m30s may be too short: a pass takes at least 2m`},
-		{rabbit + " --broker amqp://127.0.0.1:1", 0, `at least 6 pairs, or about \d\ds`},
+		{rabbit, 0, `budget 1m30s may be too short: the trials that are needed take about 2m`},
+		{rabbit + " --broker amqp://127.0.0.1:1", 0, `at least 6 pairs(?s:.*)duration +about \d\ds`},
 		{"ab --base-set system=nats --head-set system=jetstream --rate 1000", 2, "unequal guarantees"},
 		{"ab --base-set system=nats --head-set system=jetstream --rate 1000 --unequal", 0, "duration"},
 		{"run --grid quick --system nats --fanout 0 --total 10000", 2, "total 10000 is undersized: its .* MB fit into buffers"},

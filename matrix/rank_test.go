@@ -61,7 +61,7 @@ func (b *bench) wantRanks(want string) (trials map[string]int) {
 func TestRankGoesOnWithoutFailedServers(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=head:refuse")
-	printed := b.want(1, `round 1 of \d+: slow p50 \S+ us, crashes crash, fast p50`, b.rank(
+	printed := b.want(1, `round 1 of the case: crashes FAILED: crash, fast p50 \S+ us, slow p50`, b.rank(
 		b.server("slow", "slow"), b.server("crashes", "crash"), b.server("gone", "refuse"), b.server("fast", "fast"),
 		"down=redis://u:"+servertest.Password+"@"+fakeHeadAddr, "--rate", "1000")...)
 	trials := b.wantRanks("fast=1 slow=2 crashes=3 gone=0 down=0")
@@ -176,5 +176,5 @@ func TestABNamesBothSystems(t *testing.T) {
 	b := newBench(t, "FAKE_AB=none")
 	_, _, stderr := b.ab("ab", "--base-target", "redis://127.0.0.1:1", "--head-target", "nats://"+fakeHeadAddr, "--bin", executable(t),
 		"--rate", "1000", "--looks", "8", "--no-explain")
-	wantMatch(t, stderr, `pair 1 of 8  the case +(base \(redis\) p50 .*head \(nats\)|head \(nats\) p50 .*base \(redis\))`)
+	wantMatch(t, stderr, `^base +redis://.*\nhead +nats://.*\nduration .*\nsession .*\nmatrix: pair 0 of 1000 msg/s: base p50 \d+ us, head p50 `)
 }

@@ -58,7 +58,7 @@ func TestAllCountTheSameTrials(t *testing.T) {
 		want    string // on stdout
 	}{
 		{[]string{executable(t), "run", "--resume", "--session-dir", dir}, table},
-		{[]string{executable(t), "run", "--resume", "--session-dir", dir, "--dry-run"}, "recorded   4 of 4 trials already"},
+		{[]string{executable(t), "run", "--resume", "--session-dir", dir, "--dry-run"}, "recorded   4 trials already"},
 		{[]string{executable(t), "sessions", "show", dir}, "4 for 4 planned trials: 4 valid"},
 		{[]string{executable(t), "sessions", "show", dir}, table},
 		{[]string{analysis, "table", "--session", dir}, table},

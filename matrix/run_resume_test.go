@@ -133,7 +133,7 @@ func TestKilledAtRandomMoments(t *testing.T) {
 			break
 		}
 	}
-	wantMatch(t, stderr, `recorded   `+strconv.Itoa(len(before))+` of `+strconv.Itoa(trials*len(payloads))+` trials already`)
+	wantMatch(t, stderr, `recorded   `+strconv.Itoa(len(before))+` trials already; the rest takes about`)
 	t.Logf("%d of %d trials were recorded in the %d sittings that were killed", len(before), trials*len(payloads), kills)
 
 	if code, _, stderr := b.run(args...); code != cmd.ExitOK || !strings.Contains(stderr, "96 of 96 trials recorded") {

@@ -163,7 +163,7 @@ func TestInvalidTrialIsAResult(t *testing.T) {
 	if records, _ := b.records(dir); len(records) != 4 {
 		t.Errorf("%d records, want 4", len(records))
 	}
-	wantMatch(t, stderr, `trial 1: INVALID: unaccounted: 3 deliveries`)
+	wantMatch(t, stderr, `trial 1 of payload=64: INVALID: unaccounted: 3 deliveries`)
 	wantMatch(t, stderr, `2 valid, 2 invalid, 0 failed, 0 noisy\n`)
 }
 
@@ -252,7 +252,7 @@ func TestBudgetIsKeptOnTheWay(t *testing.T) {
 	if records, _ := b.records(dir); len(records) == 0 || len(records) > 2 {
 		t.Errorf("%d records in 4 s, want 1 or 2 of 1.5 s", len(records))
 	}
-	wantMatch(t, stderr, `matrix: budget 4s: \S+ are used, and one more trial of every case takes about (1\.[5-9]|[2-9]\.\d|\d\d+)s: the last \d of 4 trials of every case are dropped\n`)
+	wantMatch(t, stderr, `matrix: budget 4s: stopping, because \S+ are used and one more trial of every case takes about (1\.[5-9]|[2-9]\.\d|\d\d+)s\n`)
 	wantMatch(t, stderr, `resume with: `)
 	s, err := store.ReadSession(dir)
 	if err != nil || !strings.Contains(strings.Join(s.Notes, " "), "budget 4s") {

@@ -103,7 +103,7 @@ func gridOnRunningServer(t *testing.T, bin, system string) {
 		"blocks:\n- base: {cpus: apart}\n  factors: {fanout: [1, 2]}\n- base: {broker.log_capacity: 9}\n")
 	dir := filepath.Join(b.dir, "s")
 	run := []string{"run", "--cooldown", "0", "--session-dir", dir}
-	printed := b.want(0, `(?s)left out   1 case: .*2 of 2 trials recorded: 2 valid`,
+	printed := b.want(0, `(?s)left out 1 case: .*2 of 2 trials recorded: 2 valid`,
 		append(run, "--bin", bin, "--grid", grid, "--broker", s.URLWithLogin(), "--tls-ca", s.CAFile)...)
 
 	resume := append(run, "--resume", "--trials", "2")

@@ -4,13 +4,14 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"sync"
 
 	"felix/internal/show/display"
 )
 
-// Live is a status line at the bottom of a terminal, such as a progress bar, that is redrawn in
-// place. Ordinary lines, written with Println, scroll above the status line. If the output is not
+// Live is a status at the bottom of a terminal, such as a progress bar or a table, that is redrawn in
+// place. Ordinary lines, written with Println, scroll above the status. If the output is not
 // a terminal, only the ordinary lines are written.
 //
 // A Live is safe for concurrent use. It does not report write errors.
@@ -18,8 +19,8 @@ type Live struct {
 	out      io.Writer
 	terminal *os.File // nil if out is not a terminal
 
-	mu   sync.Mutex
-	text string // the current status line; guarded by mu
+	mu    sync.Mutex
+	lines []string // of the current status; guarded by mu
 }
 
 // NewLive returns a Live that writes to w. The status line is initially empty.
@@ -28,43 +29,55 @@ func NewLive(w io.Writer) *Live { return &Live{out: w, terminal: display.Termina
 // Shown reports whether the output is a terminal, and so can show the status line.
 func (l *Live) Shown() bool { return l.terminal != nil }
 
-// clearLine is the ANSI sequence that moves the cursor to the first column and erases the line.
-const clearLine = "\r\x1b[K"
+// ANSI sequences.
+const (
+	clearLine = "\r\x1b[K" // moves the cursor to the first column, and erases the line
+	lineUp    = "\x1b[A"
+)
 
-// Show replaces the status line with text, truncated to the terminal width.
-// An empty text removes the status line.
+// Show replaces the status with text, as far as that fits the terminal. An empty text removes the status.
 func (l *Live) Show(text string) {
 	if l.terminal == nil {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.text = l.truncate(text)
-	fmt.Fprint(l.terminal, clearLine+l.text)
+	lines, same := l.fit(strings.Split(text, "\n")), 0
+	for same < min(len(lines), len(l.lines))-1 && lines[same] == l.lines[same] { // drawing takes CPU time from a running trial
+		same++
+	}
+	fmt.Fprint(l.terminal, l.eraseFrom(same)+strings.Join(lines[same:], "\n"))
+	if l.lines = lines; text == "" {
+		l.lines = nil
+	}
 }
 
-// truncate makes text shorter than the terminal is wide, because clearLine cannot erase a line
-// that has wrapped.
-func (l *Live) truncate(text string) string {
-	width, err := display.TerminalWidth(l.terminal)
+// eraseFrom returns what erases the status from one of its lines on, and leaves the cursor there.
+func (l *Live) eraseFrom(line int) string {
+	return clearLine + strings.Repeat(lineUp+clearLine, max(0, len(l.lines)-1-line))
+}
+
+// fit keeps the last lines and their beginnings, because what has wrapped or scrolled cannot be erased.
+func (l *Live) fit(lines []string) []string {
+	width, height, err := display.TerminalSize(l.terminal)
 	if err != nil || width <= 0 {
-		return text // the width is unknown
+		return lines // the size is unknown
 	}
-	runes := []rune(text)
-	if len(runes) < width {
-		return text
+	for i, line := range lines {
+		if runes := []rune(line); len(runes) >= width {
+			lines[i] = string(runes[:width-1])
+		}
 	}
-	return string(runes[:width-1])
+	return lines[max(0, len(lines)-max(1, height-1)):]
 }
 
-// Println writes an ordinary line above the status line.
+// Println writes an ordinary line above the status.
 func (l *Live) Println(text string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.text == "" {
+	if l.lines == nil {
 		fmt.Fprintln(l.out, text)
 		return
 	}
-	// Overwrite the status line, then draw it again below.
-	fmt.Fprint(l.out, clearLine+text+"\n"+l.text)
+	fmt.Fprint(l.out, l.eraseFrom(0)+text+"\n"+strings.Join(l.lines, "\n"))
 }

@@ -14,7 +14,7 @@ var stages = []string{
 	"internal/judge/stat", "internal/show/markup", "internal/show/display",
 	"internal/machine", "internal/cli", "internal/plan", "internal/record", "internal/judge", "internal/show",
 	"internal/cli/caseflags", "internal/cli/completion", "internal/cli/failures",
-	"internal/session", "internal/testkit", "internal/repo",
+	"internal/session", "internal/experiment", "internal/testkit", "internal/repo",
 }
 
 // stageOf returns the index of a package's stage, or -1.

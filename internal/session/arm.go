@@ -131,7 +131,7 @@ func loopsEnv(arms []*Arm) []string {
 // first keeps the CPUs awake for all.
 func awakeEnv(arms []*Arm, t Trial) []string {
 	boundElsewhere := func(a *Arm) bool {
-		return t.Case < len(a.Grid.Cells) && a.Grid.Cells[t.Case].Case.CPUs != t.gridCase().Case.CPUs
+		return t.Case < len(a.Grid.Cells) && a.Grid.Cells[t.Case].Case.CPUs != t.GridCase().Case.CPUs
 	}
 	if slices.ContainsFunc(arms, boundElsewhere) {
 		return []string{sentinel.AllCPUsEnv + "=1"}

@@ -276,7 +276,7 @@ func (b *Broker) startForTrial(stop cli.Stops, t Trial, dir string) (*brokerd, e
 		cpus = t.Arm.BrokerCPUs[t.Case]
 	}
 	pinned := len(cpus) > 0
-	env := t.Arm.environOf(t.gridCase())
+	env := t.Arm.environOf(t.GridCase())
 	if pinned {
 		// Match GOMAXPROCS to the CPUs, as latencydemo does for its own broker. The variable goes
 		// first, so that a value in env wins.

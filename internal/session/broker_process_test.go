@@ -115,7 +115,7 @@ func TestBrokerStoppedBeforeItListens(t *testing.T) {
 // ends all idle threads meanwhile.
 func TestTriedBrokerKeepsItsThread(t *testing.T) {
 	binary := fakeBroker(t, "sleep 0.1; exit 0")
-	s := &Session{Stored: &store.Session{Dir: t.TempDir()}, Stop: cli.Stops{Soft: t.Context(), Hard: t.Context()}}
+	s := &Session{Config: &Config{Stored: &store.Session{Dir: t.TempDir()}, Stop: cli.Stops{Soft: t.Context(), Hard: t.Context()}}}
 	const tries = 40 // because the thread is not always idle
 	tried := make(chan error, tries)
 	for i := range tries {

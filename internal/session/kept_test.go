@@ -30,7 +30,7 @@ func TestOnlyASearchKeepsTimeSeries(t *testing.T) {
 		"search": {func(float64) workload.PlannedCase { return planned }, r.Intervals},
 	} {
 		arm := &Arm{Grid: &grid.Grid{Cells: []workload.PlannedCase{planned}}, Plans: make([]runrecord.Plan, 1), AtRate: tt.atRate}
-		s := &Session{Stored: &store.Session{SessionID: "session", Dir: t.TempDir()}, Arms: []*Arm{arm}, Say: func(text string) { t.Log(text) }}
+		s := &Session{Config: &Config{Stored: &store.Session{SessionID: "session", Dir: t.TempDir()}, Arms: []*Arm{arm}, Say: func(text string) { t.Log(text) }}}
 		if err := os.WriteFile(s.recordsFile(), append(line, '\n'), 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -65,7 +65,7 @@ func TestCommonRestFollowsAnUnevenPair(t *testing.T) {
 
 func TestExplainingTrialsShareTheirProfile(t *testing.T) {
 	for file, want := range map[string][]string{"": nil, store.ProfiledFile: {SharedProfileEnv + "=1"}} {
-		if diff := cmp.Diff(want, (&Session{File: file}).lessons(Trial{Arm: &Arm{}})); diff != "" {
+		if diff := cmp.Diff(want, (&Session{Config: &Config{File: file}}).lessons(Trial{Arm: &Arm{}})); diff != "" {
 			t.Errorf("trials in %q (-want +got):\n%s", file, diff)
 		}
 	}

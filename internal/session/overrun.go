@@ -40,7 +40,7 @@ func (s *Session) passOn(notice string) {
 func (s *Session) followProgress(t Trial) func(text string) {
 	const armWidth = 7
 	introduce := sync.OnceFunc(func() {
-		s.Say(phrase.Cut(fmt.Sprintf("%s %d: %s", strings.TrimSpace(t.Arm.Name+" trial"), t.Slot.Trial, t.gridCase().Key()), maxSaidWidth))
+		s.Say(phrase.Cut(fmt.Sprintf("%s %d: %s", strings.TrimSpace(t.Arm.Name+" trial"), t.Slot.Trial, t.GridCase().Key()), maxSaidWidth))
 	})
 	return func(text string) {
 		if introduce(); t.Arm.Name != "" {

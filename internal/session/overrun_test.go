@@ -26,7 +26,7 @@ other words' >&2`
 		t.Fatal(err)
 	}
 	var said []string
-	s := &Session{Say: func(text string) { said = append(said, text) }}
+	s := &Session{Config: &Config{Say: func(text string) { said = append(said, text) }}}
 	head := &Arm{Name: "head"}
 	for _, trial := range []Trial{{Arm: head}, {Arm: head}, {Arm: &Arm{}, Slot: Slot{Case: 1}}} {
 		e, err := Process{Launch: []string{"sh"}, Binary: file, Overran: s.followOverruns(trial)}.Run(cli.Stops{Soft: t.Context(), Hard: t.Context()})
@@ -44,7 +44,7 @@ func TestOnlyTheDefaultTimeoutYieldsToAnOverrun(t *testing.T) {
 	const left = 3 * time.Minute
 	for given, want := range map[time.Duration]time.Duration{0: time.Second + left + minTimeout, minTimeout: minTimeout} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &Session{Timeout: given, Say: func(string) {}}
+			s := &Session{Config: &Config{Timeout: given, Say: func(string) {}}}
 			p := Process{Timeout: minTimeout, Overran: s.followOverruns(Trial{Arm: &Arm{}})}
 			began, timeout := time.Now(), time.NewTimer(p.Timeout)
 			<-time.After(time.Second)
@@ -62,7 +62,7 @@ func TestLinesOfALongTrialArePassedOn(t *testing.T) {
 		t.Fatal(err)
 	}
 	var said []string
-	s := &Session{Say: func(text string) { said = append(said, text) }}
+	s := &Session{Config: &Config{Say: func(text string) { said = append(said, text) }}}
 	trial := Trial{Arm: &Arm{Name: "head", Grid: &grid.Grid{Cells: make([]workload.PlannedCase, 1)}}, Slot: Slot{Trial: 2}}
 	p := Process{Launch: []string{"sh"}, Binary: file, Overran: s.followOverruns(trial), Progressed: s.followProgress(trial)}
 	if e, err := p.Run(cli.Stops{Soft: t.Context(), Hard: t.Context()}); err != nil || string(e.Output) != "other words\n" {
@@ -74,7 +74,7 @@ func TestLinesOfALongTrialArePassedOn(t *testing.T) {
 }
 
 func TestResumingKeepsAKilledLongTrial(t *testing.T) {
-	s, arm := &Session{Stored: &store.Session{Dir: t.TempDir()}}, &Arm{}
+	s, arm := &Session{Config: &Config{Stored: &store.Session{Dir: t.TempDir()}}}, &Arm{}
 	if err := store.WriteUnfinished(s.inFlightDir(arm), &runrecord.Record{Schema: runrecord.Schema, RunID: "night"}, nil); err != nil {
 		t.Fatal(err)
 	}

@@ -39,7 +39,7 @@ func (s *Session) takesAnotherCase(t *endedTrial) bool {
 
 // askServer is runCheck for a session that goes on. It returns nil if the session must stop, as after a check that has done harm.
 func (s *Session) askServer(t Trial, env ...string) *Ending {
-	stops := func() bool { return s.runErr != nil || s.Stop.Soft.Err() != nil }
+	stops := func() bool { return s.checkErr != nil || s.Stop.Soft.Err() != nil }
 	if stops() {
 		return nil
 	}
@@ -47,7 +47,7 @@ func (s *Session) askServer(t Trial, env ...string) *Ending {
 	if err == nil {
 		err = checked.damage()
 	}
-	if s.FailOn(err); stops() {
+	if s.checkErr = err; stops() {
 		return nil
 	}
 	return checked.Ending

@@ -3,6 +3,7 @@ package session
 import (
 	"bufio"
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -44,7 +45,7 @@ func CanKeepServer(c *workload.Case) bool {
 }
 
 // KeepsServer reports whether the server of c stays up between the trials of s.
-func (s *Session) KeepsServer(c *workload.Case) bool {
+func (s *Config) KeepsServer(c *workload.Case) bool {
 	asked := (s.OneServer || s.Stored.KeepServer > 1) && (s.Stored.KeptSystems == nil || slices.Contains(s.Stored.KeptSystems, c.System))
 	return asked && CanKeepServer(c)
 }
@@ -52,10 +53,10 @@ func (s *Session) KeepsServer(c *workload.Case) bool {
 // keepsServerOf is KeepsServer for a trial. Scouts are too short to pay for a slow start each, so those of one round share a server.
 // A long case is about the life of a server, and always gets a fresh one.
 func (s *Session) keepsServerOf(t Trial) bool {
-	if t.gridCase().Long {
+	if t.GridCase().Long {
 		return false
 	}
-	c := &t.gridCase().Case
+	c := &t.GridCase().Case
 	startsSlowly := c.System.Traits().StartTimeout > 0
 	return s.KeepsServer(c) || t.isScout() && startsSlowly && CanKeepServer(c)
 }
@@ -65,11 +66,6 @@ func shareServer(a, b *workload.PlannedCase) bool {
 	x, y := &a.Case, &b.Case
 	sameServer := x.System == y.System && x.Setup == y.Setup && x.CPUs == y.CPUs && x.Procs == y.Procs && maps.Equal(x.SystemSet, y.SystemSet)
 	return a == b || a.IsShortScout() && b.IsShortScout() && sameServer && maps.Equal(a.Env, b.Env) && CanKeepServer(y)
-}
-
-// ServerSetUp estimates how long a server that stays up needs before its first trial of c.
-func ServerSetUp(c *workload.PlannedCase) time.Duration {
-	return grid.ServerStart(&c.Case) + serverWarmUp(c)
 }
 
 // serverWarmUp returns how long a server that stays up runs c before its first trial. It is 0 if the warm-up of the trial
@@ -83,10 +79,18 @@ func serverWarmUp(c *workload.PlannedCase) time.Duration {
 
 // ColdWarmup returns what a trial of c takes beyond the estimate of s.Model, to warm a server of its own.
 func (s *Session) ColdWarmup(c *workload.PlannedCase) time.Duration {
-	if s.KeepsServer(&c.Case) {
+	if s.KeepsServer(&c.Case) && !c.Long {
 		return 0
 	}
 	return c.ColdWarmup()
+}
+
+// SetUpTime estimates how long it takes to start and to warm a server that stays up, if t is the first trial on it.
+func (s *Session) SetUpTime(t Trial) time.Duration {
+	if !s.keepsServerOf(t) || t.isScout() || s.OneServer && s.kept[t.Arm] != nil {
+		return 0
+	}
+	return grid.ServerStart(&t.GridCase().Case) + serverWarmUp(t.GridCase())
 }
 
 // keptServer is a server that stays up, seen through the process that holds it.
@@ -137,7 +141,7 @@ func (s *Session) keepServers(trials []Trial) error {
 // warmUp runs the case of t on its new server for as long as that is cold. The result is not recorded, but a failure is
 // reported, also in the record of each trial on that server.
 func (s *Session) warmUp(k *keptServer, t Trial) error {
-	planned := *t.gridCase()
+	planned := *t.GridCase()
 	c := &planned.Case
 	coldTime := serverWarmUp(&planned)
 	if coldTime == 0 || k.line == "" {
@@ -151,7 +155,7 @@ func (s *Session) warmUp(k *keptServer, t Trial) error {
 	planned.Sizes = workload.Sizes{Duration: coldTime, AllowUndersized: true}
 	s.Say(fmt.Sprintf("warming %s up for %v", c.System, coldTime))
 	args := slices.Concat(t.Arm.flags(&planned, t.Slot.Trial), t.Arm.targetArgs(&planned))
-	p := &Process{Binary: t.Arm.Binary, Args: args, Env: t.Arm.environOf(t.gridCase()), Timeout: s.timeout(t) + coldTime}
+	p := &Process{Binary: t.Arm.Binary, Args: args, Env: t.Arm.environOf(t.GridCase()), Timeout: s.timeout(t) + coldTime}
 	e, err := k.runTrial(s.Stop, p)
 	if err != nil || s.Stop.Soft.Err() != nil || e.Record != nil && e.Record.Valid {
 		return err
@@ -182,18 +186,21 @@ func (s *Session) endBlock(t *endedTrial) error {
 }
 
 // StopServer stops the server that stays up for the arm, if there is one. Call it if the arm gets no further trial.
-func (s *Session) StopServer(a *Arm) {
-	if k := s.kept[a]; k != nil {
-		delete(s.kept, a)
-		s.FailOn(k.stop(s.Stop))
+func (s *Session) StopServer(a *Arm) error {
+	k := s.kept[a]
+	if k == nil {
+		return nil
 	}
+	delete(s.kept, a)
+	return k.stop(s.Stop)
 }
 
-func (s *Session) stopServers() {
-	for _, k := range s.kept {
-		s.FailOn(k.stop(s.Stop))
+// StopServers stops all servers that are up.
+func (s *Session) StopServers() (err error) {
+	for a := range s.kept {
+		err = errors.Join(err, s.StopServer(a))
 	}
-	s.kept = nil
+	return err
 }
 
 // damage returns an error if t has harmed the users of its server, or if that server has outlived it. No trial may follow.
@@ -209,8 +216,8 @@ func (t *endedTrial) damage() error {
 // failure goes into the trial's record.
 func (s *Session) startServer(t Trial) (*keptServer, error) {
 	k := &keptServer{caseIndex: t.Case, block: t.Block, id: store.NewSessionID()}
-	k.args = slices.Concat(t.Arm.flags(t.gridCase(), t.Slot.Trial), t.Arm.targetArgs(t.gridCase()), []string{"--" + HoldFlag})
-	cmd := Process{Binary: t.Arm.Binary, Args: k.args, Env: t.Arm.environOf(t.gridCase())}.command()
+	k.args = slices.Concat(t.Arm.flags(t.GridCase(), t.Slot.Trial), t.Arm.targetArgs(t.GridCase()), []string{"--" + HoldFlag})
+	cmd := Process{Binary: t.Arm.Binary, Args: k.args, Env: t.Arm.environOf(t.GridCase())}.command()
 	cmd.Env = append(cmd.Env, wantFailure, wantComplaint)
 	lines, stdout := io.Pipe()
 	cmd.Stdout, cmd.Stderr = stdout, &k.printed
@@ -285,7 +292,7 @@ func (s *Session) CheckServer(a *Arm) error {
 	})
 }
 
-// RecordCheck is CheckServer for an arm whose failure is evidence, not an error. Run records it as the arm's first trial.
+// RecordCheck is CheckServer for an arm whose failure is evidence, not an error. Start records it as the arm's first trial.
 func (s *Session) RecordCheck(a *Arm) error {
 	return s.check(a, func(t endedTrial) error {
 		s.failedChecks = append(s.failedChecks, t)
@@ -308,7 +315,7 @@ func (s *Session) check(a *Arm, failed func(endedTrial) error) error {
 	if err := cmp.Or(ended.damage(), ended.setupError()); err != nil || s.takesAnotherCase(&ended) {
 		return err
 	}
-	if err := cmp.Or(s.runErr, s.Stop.Soft.Err()); err != nil {
+	if err := cmp.Or(s.checkErr, s.Stop.Soft.Err()); err != nil {
 		return err
 	}
 	return failed(ended)
@@ -316,7 +323,7 @@ func (s *Session) check(a *Arm, failed func(endedTrial) error) error {
 
 // runCheck runs latencydemo with CheckFlag in place of t. env is added to its environment.
 func (s *Session) runCheck(t Trial, env ...string) (endedTrial, error) {
-	p := Process{Binary: t.Arm.Binary, Args: t.processArgs([]string{"--" + CheckFlag}), Env: t.Arm.environOf(t.gridCase()), Timeout: s.timeout(t)}
+	p := Process{Binary: t.Arm.Binary, Args: t.processArgs([]string{"--" + CheckFlag}), Env: t.Arm.environOf(t.GridCase()), Timeout: s.timeout(t)}
 	p.Env = append(p.Env, env...)
 	e, err := p.Run(s.Stop)
 	return endedTrial{Trial: t, process: p, Ending: e}, err
@@ -327,7 +334,7 @@ func (t *endedTrial) setupError() error {
 	if t.code() != finding.CodeSetupCommand {
 		return nil
 	}
-	where := strings.TrimSpace(t.Arm.Name + " " + t.gridCase().Name)
+	where := strings.TrimSpace(t.Arm.Name + " " + t.GridCase().Name)
 	return &cli.UsageError{Err: t.code().Errorf("%s: %s", where, t.Complaint.Message), Hint: t.Complaint.Hint}
 }
 
@@ -340,6 +347,6 @@ func (s *Session) goneServerError(t *endedTrial) error {
 	if othersMayFit := len(s.Done) > 0 || len(t.Arm.Plans) > 1; othersMayFit && t.code() == finding.CodeNoRoom {
 		return nil
 	}
-	where := strings.TrimSpace(t.Arm.Name + " " + t.gridCase().Name)
+	where := strings.TrimSpace(t.Arm.Name + " " + t.GridCase().Name)
 	return cli.Usagef(t.Complaint.Hint+"; then "+s.ResumeHint(), "%s: %s", where, t.Complaint.Message)
 }

@@ -40,10 +40,10 @@ func TestFailedWarmupOfAKeptServer(t *testing.T) {
 			t.Fatal(err)
 		}
 		said := ""
-		s := &Session{
-			Stored: &store.Session{Dir: dir}, Arms: []*Arm{a}, Model: presets.Model(),
+		s := &Session{Model: presets.Model(), Config: &Config{
+			Stored: &store.Session{Dir: dir}, Arms: []*Arm{a},
 			Stop: cli.Stops{Soft: t.Context(), Hard: t.Context()}, Say: func(text string) { said += text },
-		}
+		}}
 		k := &keptServer{line: "{}", process: &subprocess.Process{}}
 		if err := s.warmUp(k, Trial{Arm: a}); err != nil {
 			t.Fatal(err)

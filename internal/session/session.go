@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -17,83 +18,53 @@ import (
 	"felix/internal/record/store"
 )
 
-// Session runs trials and adds their records to its directory. Set the exported fields, except the
-// results, before Run.
-type Session struct {
+// Config says where the trials of a session are recorded, and how they are run.
+type Config struct {
 	Stored        *store.Session // the directory and the content of session.json
 	Arms          []*Arm         // the builds or configurations to measure; a single arm has no name
 	ResumeCommand string         // shell command that resumes the session, shown in hints
 	Stop          cli.Stops      // Stop.Soft ends the session gracefully; Stop.Hard kills the running trial
 	Say           func(string)   // prints a line for the user; must be safe for concurrent use
 
-	// How trials are run.
-	Model     *grid.DurationModel // estimates how long trials take
-	Timeout   time.Duration       // per trial; 0 = four times the estimated duration, but at least two minutes
-	Cooldown  time.Duration       // pause before each trial
-	CoolAlone bool                // no pause before trials that take turns, which find the machine in the same state anyway
-	WaitQuiet time.Duration       // maximum wait for an idle machine before a trial; 0 = do not wait
-	Env       []string            // added to the environment of every trial
-	Calibrate bool                // test latencydemo's accuracy before the first trial, unless already done
-	File      string              // name of the file for the records; "" = runrecord.RecordsFile
-	OneServer bool                // a server stays up for the trials of all cases, which must differ only in their rates
+	Timeout   time.Duration // per trial; 0 = four times the estimated duration, but at least two minutes
+	Cooldown  time.Duration // pause before each trial
+	CoolAlone bool          // no pause before trials that take turns, which find the machine in the same state anyway
+	WaitQuiet time.Duration // maximum wait for an idle machine before a trial; 0 = do not wait
+	Env       []string      // added to the environment of every trial
+	Calibrate bool          // test latencydemo's accuracy before the first trial, unless already done
+	File      string        // name of the file for the records; "" = runrecord.RecordsFile
+	OneServer bool          // a server stays up for the trials of all cases, which must differ only in their rates
 
 	RecordGone bool // a running server that is gone leaves a record, and does not end the session
+}
 
-	// Progress callbacks.
-	Started func(Trial) // called before a trial's process starts; may be nil
-	Ended   func(Done)  // called after a trial's record was written; may be nil
-
-	// Results, filled by Resume and Run.
-	Done []Done // finished trials, in order, except superseded ones
+// Session runs trials and adds their records to its directory.
+type Session struct {
+	*Config
+	Model *grid.DurationModel // learns from each trial how long trials take
+	Done  []Done              // finished trials, in order, except superseded ones
 
 	calibration  *store.Calibration   // nil if the session is not calibrated
 	kept         map[*Arm]*keptServer // the servers that are up, with KeepServer
-	failedChecks []endedTrial         // of RecordCheck, until Run has saved them
+	failedChecks []endedTrial         // of RecordCheck, until Start has saved them
 	overruns     sync.Map             // those that the user has been told of
 	lastOrder    int                  // Record.Order of the latest record
-	runErr       error                // set by FailOn; Run stops once it is non-nil
+	checkErr     error                // of a check of a server, after which no trial may run
 }
 
-// Design decides which trial comes next. The answer depends only on the trials that have run, so a
-// resumed session continues like one that was never stopped.
-type Design interface {
-	Next(done []Done) (t Trial, more bool)
-}
-
-// Run runs trials until the design has no more, the user stops the session, or FailOn is called
-// with an error. It returns the errors passed to FailOn. A failed trial is not an error: the
-// failure is stored in the trial's record.
-func (s *Session) Run(d Design) error {
+// Start does what precedes the first trial: it calibrates the bench if that is asked for, and records the checks that have failed.
+func (s *Session) Start() (err error) {
 	if s.Calibrate {
-		s.FailOn(s.calibrate())
+		err = s.calibrate()
 	}
 	// Trials can run without a calibration. SessionReader reports a damaged file later.
 	s.calibration, _ = store.ReadCalibration(s.Stored)
 	for i := range s.failedChecks {
-		s.FailOn(s.save(&s.failedChecks[i], 1))
+		err = errors.Join(err, s.save(&s.failedChecks[i], 1))
 	}
 	s.failedChecks = nil
-	_ = s.Follow(d, s.runAndRecord) // stopping the servers may add to its error
-	s.stopServers()
-	return s.runErr
+	return errors.Join(err, s.checkErr)
 }
-
-// Follow is the loop of Run, for a caller that runs and stores each trial in its own way. run must add the trial to s.Done. Of
-// the other fields, Follow needs only Stop.
-func (s *Session) Follow(d Design, run func(Trial) error) error {
-	for s.runErr == nil && s.Stop.Soft.Err() == nil {
-		t, more := d.Next(s.Done)
-		if !more || s.runErr != nil { // Next may have called FailOn
-			break
-		}
-		s.FailOn(run(t))
-	}
-	return s.runErr
-}
-
-// FailOn makes Run stop and return err. It does nothing if err is nil. Callbacks and designs may
-// call FailOn during Run.
-func (s *Session) FailOn(err error) { s.runErr = errors.Join(s.runErr, err) }
 
 // Trial is one attempt to measure a Slot.
 type Trial struct {
@@ -106,9 +77,9 @@ type Trial struct {
 
 	Sizes *workload.Sizes // replaces those of the case, unless it is nil
 
-	EndsBlock bool // no later trial of the comparison needs the server of this one
-
-	Others []Trial // trials that run concurrently with this trial and take turns publishing
+	Apart       bool // it never takes turns with the trials of other arms
+	BeginsBlock bool // no earlier trial has used the server of this one
+	EndsBlock   bool // no later trial of the comparison needs the server of this one
 }
 
 // Slot identifies a planned trial. If an attempt fails, a retry may fill the slot.
@@ -136,19 +107,18 @@ func RecordsOf(done []Done) (records []*runrecord.Record) {
 	return records
 }
 
+// TrialsOf returns the trials of one arm.
+func TrialsOf(a *Arm, done []Done) []Done {
+	return slices.DeleteFunc(slices.Clone(done), func(d Done) bool { return d.Arm != a })
+}
+
 // recordsFile returns the path of the file for the records.
 func (s *Session) recordsFile() string {
 	return filepath.Join(s.Stored.Dir, cmp.Or(s.File, store.RecordsFile))
 }
 
 // ResumeHint returns a message that tells the user how to resume the session.
-func (s *Session) ResumeHint() string { return "resume with: " + s.ResumeCommand }
-
-// Note appends text to the session's notes and rewrites session.json.
-func (s *Session) Note(text string) error {
-	s.Stored.Notes = append(s.Stored.Notes, text)
-	return store.WriteSession(s.Stored.Dir, s.Stored)
-}
+func (s *Config) ResumeHint() string { return "resume with: " + s.ResumeCommand }
 
 // calibrate runs "latencydemo calibrate", which tests how accurately the benchmark measures on this machine, and stores the
 // result in the session's directory. A failed accuracy test is not an error: the stored calibration then marks every result

@@ -144,13 +144,6 @@ func (s *Session) Begin(underTest runrecord.Build) error {
 	return err
 }
 
-// End writes the end time into session.json, even if the session is incomplete.
-func (s *Session) End() error {
-	now := time.Now().UTC()
-	s.Stored.EndedAt = &now
-	return store.WriteSession(s.Stored.Dir, s.Stored)
-}
-
 // HoldDir locks a session's directory for this process, because two processes would mix their
 // records. It creates the directory if needed.
 func HoldDir(ctx context.Context, dir string) (release func(), err error) {

@@ -18,10 +18,9 @@ import (
 	"felix/internal/small/phrase"
 )
 
-// Resume loads the records of a stopped session, so that Run can continue with the remaining trials. It fails
-// if the machine, the binaries or the relevant environment variables have changed, because old and new results
-// would not be comparable. Records whose run ids are in superseded are ignored, so their trials run again.
-func (s *Session) Resume(superseded []string) error {
+// CheckSamePrograms returns an error if the machine or the binaries have changed since the session began, because old and new results
+// would not be comparable.
+func (s *Session) CheckSamePrograms() error {
 	if err := s.checkSameMachine(); err != nil {
 		return err
 	}
@@ -33,10 +32,7 @@ func (s *Session) Resume(superseded []string) error {
 			return cli.Usagef("start a new session, or resume this one with the release that began it", "session %s: %w", s.Stored.Dir, err)
 		}
 	}
-	if err := s.ReadDone(superseded); err != nil {
-		return err
-	}
-	return s.checkSameEnvironment()
+	return nil
 }
 
 // checkSameMachine returns an error if the session began on another machine.
@@ -99,14 +95,14 @@ func checkSHA256(file string, want *string) error {
 	return nil
 }
 
-// checkSameEnvironment returns an error if a finished trial recorded other environment variables
+// CheckSameEnvironment returns an error if a finished trial recorded other environment variables
 // than its arm would have now.
-func (s *Session) checkSameEnvironment() error {
+func (s *Session) CheckSameEnvironment() error {
 	for _, d := range s.Done {
 		if d.Record.Error != nil { // possibly a placeholder for a trial that crashed without a record
 			continue
 		}
-		now := d.Arm.recordedEnv(d.gridCase())
+		now := d.Arm.recordedEnv(d.GridCase())
 		if diff := environmentDiff(d.Record.Env, now); diff != "" {
 			return cli.Usagef("restore the variable, or start a new session",
 				"an environment variable has changed since the session began: %s", diff)

@@ -27,9 +27,9 @@ func TestSecretsStayOutOfArgumentsAndOutput(t *testing.T) {
 	if err := os.WriteFile(a.Binary, []byte("#!/bin/sh\necho \"$*\" >\"${0%/*}/args\"\necho said s3cret\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	s := &Session{
-		Stored: &store.Session{Dir: dir}, Arms: []*Arm{a}, Model: presets.Model(), Stop: cli.Stops{Soft: t.Context(), Hard: t.Context()},
-	}
+	s := &Session{Model: presets.Model(), Config: &Config{
+		Stored: &store.Session{Dir: dir}, Arms: []*Arm{a}, Stop: cli.Stops{Soft: t.Context(), Hard: t.Context()},
+	}}
 	ended, err := s.runProcess(Trial{Arm: a}, place{})
 	if err != nil {
 		t.Fatal(err)

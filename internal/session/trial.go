@@ -17,27 +17,26 @@ import (
 	"felix/internal/small/secret"
 )
 
-// runAndRecord runs one trial, a measurement of one workload in a fresh latencydemo process, and
-// appends the trial's record to the session. Any trials in t.Others run concurrently and are
-// recorded too. A trial that the user stops before it has measured anything leaves no record.
-func (s *Session) runAndRecord(t Trial) error {
-	if !s.CoolAlone || len(t.Others) == 0 {
+// Prepare waits until the machine is ready for the trials, and starts the servers that stay up for them.
+func (s *Session) Prepare(together []Trial) error {
+	if !s.CoolAlone || len(together) == 1 {
 		pause(s.Stop.Soft, s.Cooldown)
 	}
-	waitQuiet(s.Stop.Soft, s.WaitQuiet, t.gridCase().Case.CPUs, s.Say)
+	waitQuiet(s.Stop.Soft, s.WaitQuiet, together[0].GridCase().Case.CPUs, s.Say)
 	if s.Stop.Soft.Err() != nil {
 		return nil
 	}
 	if err := s.checkSpace(); err != nil {
 		return err
 	}
-	together := append([]Trial{t}, t.Others...)
-	if err := s.keepServers(together); err != nil {
-		return err
-	}
-	if s.Started != nil {
-		s.Started(t)
-	}
+	return s.keepServers(together)
+}
+
+// Run runs prepared trials, each in a fresh latencydemo process, and records them. Several run at the same time, and take turns. A
+// trial that the user stops before it has measured anything leaves no record. A failed trial is no error, because the failure goes
+// into its record. After an error, no trial may follow.
+func (s *Session) Run(together []Trial) (err error) {
+	defer func() { err = errors.Join(s.checkErr, err) }()
 	trials, err := s.runTogether(together)
 	if err != nil {
 		return err
@@ -62,8 +61,8 @@ type endedTrial struct {
 	bias  string           // why the slices of its pair may have distorted the result; "" if they have not
 }
 
-// gridCase returns the workload that t measures.
-func (t Trial) gridCase() *workload.PlannedCase {
+// GridCase returns the workload that t measures.
+func (t Trial) GridCase() *workload.PlannedCase {
 	planned := &t.Arm.Grid.Cells[t.Case]
 	if t.Sizes != nil {
 		planned = new(*planned)
@@ -72,7 +71,7 @@ func (t Trial) gridCase() *workload.PlannedCase {
 	return planned
 }
 
-func (t Trial) isScout() bool { return t.Arm.Grid != nil && t.gridCase().Scout }
+func (t Trial) isScout() bool { return t.Arm.Grid != nil && t.GridCase().Scout }
 
 // runProcess runs latencydemo for a trial, and the arm's broker if that is a separate program. A
 // failing process is not an error, because the failure goes into the trial's record.
@@ -86,7 +85,7 @@ func (s *Session) runProcess(t Trial, at place) (endedTrial, error) {
 		Args:    t.processArgs(at.flags),
 		Files:   at.files,
 		Out:     s.inFlightDir(t.Arm),
-		Env:     slices.Concat(t.Arm.environOf(t.gridCase(), s.Env...), s.lessons(t), loopsEnv(s.Arms), awakeEnv(s.Arms, t)),
+		Env:     slices.Concat(t.Arm.environOf(t.GridCase(), s.Env...), s.lessons(t), loopsEnv(s.Arms), awakeEnv(s.Arms, t)),
 		Timeout: s.timeout(t),
 		Overran: s.followOverruns(t),
 		Noticed: s.passOn,
@@ -111,12 +110,12 @@ func (s *Session) runProcess(t Trial, at place) (endedTrial, error) {
 // processArgs returns latencydemo's arguments for t: the workload's flags, extraFlags, and then the
 // arm's own flags.
 func (t Trial) processArgs(extraFlags []string) []string {
-	args := t.Arm.flags(t.gridCase(), t.Slot.Trial)
+	args := t.Arm.flags(t.GridCase(), t.Slot.Trial)
 	args = append(args, extraFlags...)
 	if t.Arm.Flags != nil {
 		args = append(args, t.Arm.Flags[t.Case]...)
 	}
-	return append(args, t.Arm.targetArgs(t.gridCase())...)
+	return append(args, t.Arm.targetArgs(t.GridCase())...)
 }
 
 // flags returns latencydemo's flags for one trial of a workload. Unless the workload fixes a seed,
@@ -145,11 +144,11 @@ func (s *Session) timeout(t Trial) time.Duration {
 		return s.Timeout
 	}
 	const safetyFactor = 4
-	estimate := s.Model.Trial(t.gridCase()).Round(time.Second)
+	estimate := s.Model.Trial(t.GridCase()).Round(time.Second)
 	estimate *= time.Duration(max(1, len(s.Arms)/2)) // it may have to wait for the turns of all arms
-	d := max(minTimeout, safetyFactor*estimate) + t.Arm.Target.ReadyWithin() + s.ColdWarmup(t.gridCase())
-	d += workload.KindOf(&t.gridCase().Case).Overtime
-	if t.gridCase().Case.Setup != "" {
+	d := max(minTimeout, safetyFactor*estimate) + t.Arm.Target.ReadyWithin() + s.ColdWarmup(t.GridCase())
+	d += workload.KindOf(&t.GridCase().Case).Overtime
+	if t.GridCase().Case.Setup != "" {
 		d += max(t.Arm.Target.ReadyWithin(), workload.DefaultSetupTime)
 	}
 	if len(s.Stored.Launch) > 0 {
@@ -246,17 +245,12 @@ func (s *Session) label(r *runrecord.Record, t Trial) {
 	}
 }
 
-// markDone adds a saved trial to s.Done, refines the estimate of how long trials take, and reports
-// the trial to s.Ended.
+// markDone adds a saved trial to s.Done, and refines the estimate of how long trials take.
 func (s *Session) markDone(t *endedTrial, r *runrecord.Record, took time.Duration) {
 	r.Uncalibrated = s.calibration != nil && !s.calibration.Covers(r)
-	done := Done{Trial: t.Trial, Record: t.Arm.summaryOf(r), Took: took, Refused: t.refused()}
-	s.Done = append(s.Done, done)
+	s.Done = append(s.Done, Done{Trial: t.Trial, Record: t.Arm.summaryOf(r), Took: took, Refused: t.refused()})
 	if ranToItsEnd(r) {
-		s.Model.Observe(t.gridCase(), took-s.ColdWarmup(t.gridCase()))
-	}
-	if s.Ended != nil {
-		s.Ended(done)
+		s.Model.Observe(t.GridCase(), took-s.ColdWarmup(t.GridCase()))
 	}
 }
 

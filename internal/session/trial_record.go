@@ -22,7 +22,7 @@ import (
 // The record is nil if the user stopped the trial before anything was measured. The only errors are
 // a full disk, a failed setup, and a running server that is gone.
 func (s *Session) recordOf(t *endedTrial) (*runrecord.Record, error) {
-	planned := t.gridCase()
+	planned := t.GridCase()
 	ending := t.Describe(t.process.Timeout)
 	r := t.Record
 	switch {
@@ -69,7 +69,7 @@ func (t *endedTrial) failedAfterRecord() bool {
 
 // code returns the code for a failure of t that is in no record.
 func (t *endedTrial) code() finding.Code {
-	code := t.Code(t.gridCase().Case.System)
+	code := t.Code(t.GridCase().Case.System)
 	// latencydemo ends with a message in place of a record only if it could not connect all its clients.
 	neverBegan := code == finding.CodeNoStart || code == finding.CodeNoResult && t.Complaint.Message != ""
 	if neverBegan && t.Record == nil && t.Arm.Target.Running() {
@@ -117,7 +117,7 @@ func (s *Session) substitute(t *endedTrial, failure string) *runrecord.Record {
 
 	r.Command = t.process.Args
 	r.Rerun = runrecord.Rerun(t.process.Args)
-	r.Env = t.Arm.recordedEnv(t.gridCase())
+	r.Env = t.Arm.recordedEnv(t.GridCase())
 	r.Build = t.Arm.Build
 	r.Host = s.Stored.Host
 
@@ -151,7 +151,7 @@ func (s *Session) describeWorkload(r *runrecord.Record, t Trial) {
 	}
 
 	// The grid has the last word: a binary from another commit may spell the workload differently.
-	planned := t.gridCase()
+	planned := t.GridCase()
 	r.Kind = planned.Case.Kind()
 	r.Latency.Kind = planned.Case.LatencyKind()
 	r.Latency.Inflight = planned.Case.Inflight

@@ -18,7 +18,7 @@ func TestFailedTrialKeepsItsCase(t *testing.T) {
 	a := &Arm{Grid: &grid.Grid{Cells: make([]workload.PlannedCase, 1)}}
 	a.Env = []string{"FELIX_KEEP_ALIVE_MS=9"}
 	a.Plans = []runrecord.Plan{{Case: runrecord.Case{Key: "of another commit"}}}
-	s := &Session{Stored: &store.Session{}, Arms: []*Arm{a}}
+	s := &Session{Config: &Config{Stored: &store.Session{}, Arms: []*Arm{a}}}
 	want := Trial{Arm: a, Slot: Slot{Case: 0, Trial: 2}, Attempt: 1, Attempts: 3}
 	r := s.substitute(&endedTrial{Trial: want, Ending: &Ending{NoRecord: errors.New("none")}}, "it crashed")
 	if r.Env["FELIX_KEEP_ALIVE_MS"] != "9" {
@@ -34,7 +34,7 @@ func TestFailedTrialKeepsItsCase(t *testing.T) {
 func TestOwnSignalIsNoCrash(t *testing.T) {
 	for stopped, want := range map[bool]finding.Cause{true: finding.CauseInterrupted, false: finding.CauseCrash} {
 		a := &Arm{Grid: &grid.Grid{Cells: make([]workload.PlannedCase, 1)}}
-		s := &Session{Stored: &store.Session{}, Arms: []*Arm{a}}
+		s := &Session{Config: &Config{Stored: &store.Session{}, Arms: []*Arm{a}}}
 		var stop context.CancelFunc
 		if s.Stop.Soft, stop = context.WithCancel(t.Context()); stopped {
 			stop()

@@ -97,7 +97,7 @@ func slicedServer(r *runrecord.Record) (pid int) {
 // keepsSlices reports whether t stays in slices, fair or not. A scout is judged by the CPU time of its own server, which includes
 // the rests, and one pair without slices would show nothing. But a parallel one needs its rate, and so fair slices or none.
 func (t Trial) keepsSlices() bool {
-	return t.isScout() && judgedByCPUTime(t.gridCase()) && !t.Arm.Target.Running()
+	return t.isScout() && judgedByCPUTime(t.GridCase()) && !t.Arm.Target.Running()
 }
 
 // noteBias sets the bias of the trials of one pair.

@@ -102,11 +102,11 @@ func (s *Session) placesOf(trials []Trial) ([]place, error) {
 	for i := range places {
 		places[i] = place{flags: []string{turnFlag, fmt.Sprintf("%d/%d", i+1, len(trials))}, leave: func() {}}
 	}
-	if inSlices(trials[0].gridCase()) {
+	if inSlices(trials[0].GridCase()) {
 		_, suspect := weighSlices(s.Done, trials[0].Case)
 		return places, connect(places, slicesFlag, baton.Conductor{Thorough: suspect, Pause: commonRest(s.Done, trials[0].Case)}.Conduct)
 	}
-	if concurrent(trials[0].gridCase()) {
+	if concurrent(trials[0].GridCase()) {
 		return places, connect(places, concurrentFlag, baton.Convene)
 	}
 	return places, connect(places, lingerFlag, baton.Convene)

@@ -18,13 +18,13 @@ import (
 	"felix/internal/cli"
 	"felix/internal/cli/completion"
 	"felix/internal/cli/failures"
+	"felix/internal/experiment/ratesearch"
 	"felix/internal/machine/remains"
 	"felix/internal/machine/sched"
 	"felix/internal/plan/deployment"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/session"
-	"felix/internal/session/design"
 	"felix/internal/show/display"
 	"felix/internal/small/secret"
 	"felix/latencydemo/internal/calibrate"
@@ -162,7 +162,7 @@ func runCase(stop cli.Stops, o *options.Options, stdout, stderr io.Writer) int {
 		recordedArgs = options.WithoutFlags(o.Flags, o.Args, options.OutputFlags...)
 	}
 	if o.SearchesCapacity() { // a trial of the search stands for it
-		o.Workload.Rate = design.FirstRate
+		o.Workload.Rate = ratesearch.FirstRate
 	}
 	if err := o.CheckGiven(); err != nil {
 		return exit.Fail(stderr, err)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"felix/internal/experiment/ratesearch"
 	"felix/internal/judge/absolute"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/pairing"
@@ -13,7 +14,6 @@ import (
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
-	"felix/internal/session/design"
 )
 
 // gateFindsNone gives the default gate one trial as both sides of its pairs, which takes no time and has no noise. None of the codes
@@ -63,7 +63,7 @@ func hasCapacity(s *store.Session, records []*runrecord.Record) error {
 		return errors.Join(errors.New("the search has stored no result"), err)
 	}
 	behind := func(r *runrecord.Record) bool {
-		return design.FallsBehind(r) != "" || r.Has(ofSpeed...) || r.Has(finding.CodeSubscribersBusy)
+		return ratesearch.FallsBehind(r) != "" || r.Has(ofSpeed...) || r.Has(finding.CodeSubscribersBusy)
 	}
 	if c.MsgsPerSec == nil && !slices.ContainsFunc(records, behind) {
 		return errors.New("no capacity")

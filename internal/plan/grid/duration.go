@@ -24,6 +24,7 @@ type DurationModel struct {
 	// How far off the assumption was for each kind of trial, as log(observed / assumed). Logarithms
 	// let a trial that took twice as long cancel one that took half as long.
 	throughputLogRatio runningMean
+	timedLogRatio      runningMean // a slow server or link hardly lengthens a trial that has a duration
 	otherLogRatio      runningMean
 }
 
@@ -114,7 +115,10 @@ func (m *DurationModel) Observe(c *workload.PlannedCase, elapsed time.Duration) 
 
 // logRatioFor returns the mean that tracks the case's kind of trial.
 func (m *DurationModel) logRatioFor(c *workload.PlannedCase) *runningMean {
-	if c.Case.MeasuresThroughput() {
+	switch {
+	case c.Sizes.Duration > 0:
+		return &m.timedLogRatio
+	case c.Case.MeasuresThroughput():
 		return &m.throughputLogRatio
 	}
 	return &m.otherLogRatio

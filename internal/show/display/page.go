@@ -187,8 +187,7 @@ func Terminal(w io.Writer) *os.File {
 	return nil
 }
 
-// TerminalWidth returns the number of columns of a terminal.
-func TerminalWidth(terminal *os.File) (int, error) {
-	width, _, err := term.GetSize(int(terminal.Fd()))
-	return width, err
+// TerminalSize returns the numbers of columns and rows of a terminal.
+func TerminalSize(terminal *os.File) (width, height int, err error) {
+	return term.GetSize(int(terminal.Fd()))
 }

@@ -31,7 +31,7 @@ func Width() int {
 func FitTo(stdout io.Writer) {
 	width, err := strconv.Atoi(os.Getenv("COLUMNS"))
 	if terminal := Terminal(stdout); terminal != nil && (err != nil || width <= 0) {
-		width, err = TerminalWidth(terminal)
+		width, _, err = TerminalSize(terminal)
 	}
 	if err != nil || width <= 0 {
 		width = Columns

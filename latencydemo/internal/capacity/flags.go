@@ -10,11 +10,11 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/cli/caseflags"
+	"felix/internal/experiment/ratesearch"
 	"felix/internal/plan/deployment"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/session"
-	"felix/internal/session/design"
 	"felix/internal/session/lookup"
 	"felix/latencydemo/internal/options"
 )
@@ -72,7 +72,7 @@ func (s *capacitySearch) newFlags() *pflag.FlagSet {
 		flag.Hidden = !slices.Contains([]string{"broker", "serve", "target", "workload"}, flag.Name)
 	})
 
-	s.promise = promise{design.Objective{Metric: runrecord.P99, Limit: 5 * time.Millisecond}}
+	s.promise = promise{ratesearch.Objective{Metric: runrecord.P99, Limit: 5 * time.Millisecond}}
 	f.Var(&s.promise, "limit", "a latency percentile and its highest value")
 	f.DurationVar(&s.budget, "budget", 2*time.Minute, "time for the search")
 	f.StringVar(&s.dir, "session", "", "keep the trials in `DIR` (default: a new one in results/)")

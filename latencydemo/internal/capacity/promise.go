@@ -3,11 +3,11 @@ package capacity
 import (
 	"fmt"
 
+	"felix/internal/experiment/ratesearch"
 	"felix/internal/judge/absolute"
 	"felix/internal/judge/causes"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
-	"felix/internal/session/design"
 	"felix/internal/small/phrase"
 	"felix/internal/small/quantity"
 	"felix/latencydemo/internal/summary"
@@ -18,7 +18,7 @@ import (
 // requires that no message is lost or refused.
 //
 // A *promise implements pflag.Value.
-type promise struct{ design.Objective }
+type promise struct{ ratesearch.Objective }
 
 func (p *promise) String() string { return fmt.Sprintf("%s=%v", p.Metric.Label(), p.Limit) }
 
@@ -30,7 +30,7 @@ func (p *promise) Set(s string) error {
 	if quantity.IsAmbiguous(err) {
 		return err
 	}
-	objective, ok := design.ObjectiveOf(l)
+	objective, ok := ratesearch.ObjectiveOf(l)
 	if err != nil || !ok {
 		return fmt.Errorf("%q: want a percentile and a time, as p99=5ms", s)
 	}
@@ -50,7 +50,7 @@ func (p *promise) causeOf(r *runrecord.Record) (text string, checkpoint int) {
 	case p.ObscuredMiss(r) != nil:
 		return "unknown: the bench's own delays could explain the " + p.Metric.Label(), 0
 	}
-	if design.LackedRoom(r) {
+	if ratesearch.LackedRoom(r) {
 		return "unknown: the server has too little headroom for such a load", 0
 	}
 	if queue := causes.FullQueue(r, causes.NotableWait); queue != nil {
@@ -67,7 +67,7 @@ func (p *promise) causeOutsideQueues(r *runrecord.Record) string {
 		return "the generator of the bench is too slow"
 	case p.Metric.Value(r) > float64(p.Limit):
 		return fmt.Sprintf("the %s exceeds %v, though no queue is full", p.Metric.Label(), p.Limit)
-	case complete && !r.Has(finding.CodeRateNotAchieved) && design.FallsBehind(r) != "":
+	case complete && !r.Has(finding.CodeRateNotAchieved) && ratesearch.FallsBehind(r) != "":
 		return "the deliveries fall behind, though no queue is full"
 	}
 	return p.Violation(r)

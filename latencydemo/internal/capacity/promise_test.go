@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/experiment/ratesearch"
 	"felix/internal/record/runrecord"
-	"felix/internal/session/design"
 	_ "felix/internal/testkit/hermetic"
 )
 
@@ -23,7 +23,7 @@ func TestQueueThatLimitsTheCapacity(t *testing.T) {
 }
 
 func TestViolation(t *testing.T) {
-	p := design.Objective{Metric: runrecord.P50, Limit: 500 * time.Millisecond}
+	p := ratesearch.Objective{Metric: runrecord.P50, Limit: 500 * time.Millisecond}
 	for _, tt := range []struct {
 		name string
 		edit func(*runrecord.Record)

@@ -1,17 +1,18 @@
 package capacity
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"sync"
 	"time"
 
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
+	"felix/internal/experiment"
+	"felix/internal/experiment/ratesearch"
+	"felix/internal/experiment/watch"
 	"felix/internal/felix/settings"
 	"felix/internal/judge/absolute"
 	"felix/internal/plan/grid"
@@ -19,9 +20,6 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/session"
-	"felix/internal/session/design"
-	"felix/internal/show/display"
-	"felix/internal/small/phrase"
 	"felix/latencydemo/internal/exit"
 	"felix/latencydemo/internal/options"
 	"felix/latencydemo/internal/summary"
@@ -48,13 +46,10 @@ type capacitySearch struct {
 	resumed   *store.Session   // the session in resumeDir; nil for a new search
 
 	// Set by prepare.
-	session *session.Session // runs the trials and saves their records
-	rates   *design.Capacity // chooses the rate of each trial
-	stderr  io.Writer
-	live    *cli.Live // shows the latest trial on stderr
-
-	began      time.Time     // start of the time budget
-	firstTrial time.Duration // the least that it takes
+	x      *experiment.Experiment
+	rates  *ratesearch.Capacity // chooses the rate of each trial
+	stderr io.Writer
+	live   *cli.Live
 }
 
 // Run runs `latencydemo capacity` and returns the exit code.
@@ -86,19 +81,17 @@ func Run(stop cli.Stops, args []string, stdout, stderr io.Writer) int {
 		return exit.Fail(stderr, err)
 	}
 
-	begin := s.createSession
-	if s.resumed != nil {
-		begin = s.reopenSession
-	}
-	waitForOtherMeasurements := !s.options.NoWait
-	release, err := s.session.Open(waitForOtherMeasurements, begin)
+	release, err := s.x.Open()
 	if err != nil {
 		return exit.Fail(stderr, err)
 	}
 	defer release()
 
-	if err := s.runTrials(); err != nil {
-		return exit.Fail(stderr, s.session.WithDiskHint(err))
+	search := &experiment.Searches{Of: []*ratesearch.Capacity{s.rates}}
+	watch.Plan{Writer: stderr, Brief: true}.Outlook(s.x, search)
+	s.say("its id is " + s.x.Stored.SessionID)
+	if err := s.x.Measure(search); err != nil {
+		return exit.Fail(stderr, err)
 	}
 	return s.report(stdout)
 }
@@ -120,9 +113,8 @@ func (s *capacitySearch) prepare(stop cli.Stops, plan *runplan.Plan) error {
 		return err
 	}
 	// A server that starts slowly would be cold in every trial, and few trials would fit into the budget.
-	s.session.OneServer = plan.Case.System.Traits().StartTimeout > 0 && os.Getenv(session.HeldEnv) == ""
-	s.rates = s.promise.Search(arm, &plan.Case, s.hasTime)
-	s.firstTrial = arm.AtRate(s.rates.First).Sizes.Duration
+	s.x.OneServer = plan.Case.System.Traits().StartTimeout > 0 && os.Getenv(session.HeldEnv) == ""
+	s.rates = s.promise.Search(arm, &plan.Case)
 	return nil
 }
 
@@ -157,59 +149,26 @@ func (s *capacitySearch) resolveWorkload() (*runplan.Plan, error) {
 	return plan, nil
 }
 
-// runTrials runs trials until the rate is found, the budget is spent or the user interrupts.
-func (s *capacitySearch) runTrials() error {
-	s.say("session " + s.session.Stored.Dir)
-	s.say("its id is " + s.session.Stored.SessionID)
-	s.say(fmt.Sprintf("the search takes up to %s (--budget)", phrase.About(s.budget)))
-	s.began = time.Now()
-	beginBudget := sync.OnceFunc(func() { s.began = time.Now() }) // once a kept server is warm
-	s.session.Started = func(session.Trial) { beginBudget() }
-	runErr := s.session.Run(s.rates)
-	endErr := s.session.End()
-	s.live.Show("") // clear the status line
-	return errors.Join(runErr, endErr)
+// watch shows the progress, and copies the build information of each trial to the session.
+func (s *capacitySearch) watch() func(experiment.Progress) {
+	screen := &watch.Screen{Live: s.live, Say: s.say, Each: !s.live.Shown(), Result: s.resultOf}
+	return func(p experiment.Progress) {
+		for _, d := range p.Ran {
+			if d.Record.Valid { // the trial ran in the user's checkout, and so knows more than the binary alone
+				s.x.Stored.Build = d.Record.Build
+			}
+		}
+		screen.Show(p)
+	}
 }
 
-// hasTime reports whether the budget has room for a short trial like the previous one, and so much more.
-func (s *capacitySearch) hasTime(extra time.Duration) bool {
-	trial := cmp.Or(design.ShortTrialTime(s.session.Done), s.firstTrial)
-	return time.Since(s.began)+trial+extra <= s.budget
-}
-
-// trialEnded is called after each trial. It shows the result, and copies the trial's build
-// information to the session.
-func (s *capacitySearch) trialEnded(d session.Done) {
-	r := d.Record
-	if r.Interrupted {
-		return
+// resultOf says whether a trial has kept the promise.
+func (s *capacitySearch) resultOf(d session.Done) string {
+	text := s.promise.Describe(d.Record)
+	if d.Record.Host.Noisy() {
+		text += "   " + summary.NoiseText(d.Record.Host.Noise)
 	}
-	if r.Valid {
-		// The trial ran in the user's checkout, and so knows more than the binary alone.
-		s.session.Stored.Build = r.Build
-	}
-	s.showStatus(s.trialText(r) + phrase.Either(d.Sizes != nil, "   (longer trial)", ""))
-}
-
-// trialText says in one line at which rate a trial ran, and whether it kept the promise.
-func (s *capacitySearch) trialText(r *runrecord.Record) string {
-	text := s.promise.Describe(r)
-	if r.Host.Noisy() {
-		text += "   " + summary.NoiseText(r.Host.Noise)
-	}
-	return fmt.Sprintf("%8s messages/s  %s", phrase.Thousands(r.Case.Rate), text)
-}
-
-// showStatus shows text beside a progress bar on a terminal, and otherwise as a log line.
-func (s *capacitySearch) showStatus(text string) {
-	if !s.live.Shown() {
-		s.say(text)
-		return
-	}
-	elapsed := time.Since(s.began)
-	bar := display.Bar(elapsed.Seconds()/s.budget.Seconds(), summary.ProgressBarWidth)
-	left := max(0, s.budget-elapsed)
-	s.live.Show(fmt.Sprintf("%-11s %s  at most %.0f s left  %s", Word, bar, left.Seconds(), text))
+	return text
 }
 
 // say prints a log line on stderr.

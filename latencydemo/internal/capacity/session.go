@@ -9,18 +9,18 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/experiment"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/session"
 	"felix/internal/session/builds"
 	"felix/internal/small/phrase"
-	"felix/presets"
 )
 
-// This file creates and reopens the session of `latencydemo capacity`. A session is a directory with
+// This file creates the session of `latencydemo capacity`. A session is a directory with
 // the records of the search's trials, and a copy of this executable that runs all of them.
 
-// prepareSession sets up s.session for the trials of arm, and points arm at the session's copy of the
+// prepareSession sets up s.x for the trials of arm, and points arm at the session's copy of the
 // executable. It writes nothing.
 func (s *capacitySearch) prepareSession(stop cli.Stops, args []string, arm *session.Arm) error {
 	description := s.resumed
@@ -33,15 +33,16 @@ func (s *capacitySearch) prepareSession(stop cli.Stops, args []string, arm *sess
 		return err
 	}
 	arm.Binary = binary
-	s.session = &session.Session{
-		Stored:        description,
-		Arms:          []*session.Arm{arm},
-		ResumeCommand: "latencydemo capacity --resume " + phrase.Shell(description.Dir),
-		Stop:          stop,
-		Say:           s.say,
-		Model:         presets.Model(),
-		Ended:         s.trialEnded,
-	}
+	arm.Build = description.Build
+	arm.Build.BinarySHA256 = description.BinarySHA256 // lets the experiment detect a changed copy
+	s.x = experiment.New(experiment.Plan{
+		Config: session.Config{
+			Stored: description, Arms: []*session.Arm{arm}, Stop: stop, Say: s.say,
+			ResumeCommand: "latencydemo capacity --resume " + phrase.Shell(description.Dir),
+		},
+		Files:  experiment.Files{Resumed: s.resumed != nil, NoWait: s.options.NoWait, Create: s.createSession, Continue: s.removeResult},
+		Budget: s.budget, UntimedStart: true, Watch: s.watch(),
+	})
 	return nil
 }
 
@@ -62,45 +63,23 @@ func newCapacitySession(dir string, args []string) *store.Session {
 }
 
 // createSession writes the files of a new session, including the copy of this executable.
-func (s *capacitySearch) createSession() error {
-	dir := s.session.Stored.Dir
-	if err := session.CheckVacant(dir); err != nil {
-		return err
-	}
+func (s *capacitySearch) createSession() (underTest runrecord.Build, err error) {
 	exe, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("find the binary that runs a trial: %w", err)
+		return underTest, fmt.Errorf("find the binary that runs a trial: %w", err)
 	}
-	source := builds.Source{File: exe}
-	built, err := source.Provide(s.session.Stop.Soft, "", dir, s.say, builds.BenchFile)
+	built, err := builds.Source{File: exe}.Provide(s.x.Stop.Soft, "", s.x.Stored.Dir, s.say, builds.BenchFile)
 	if err != nil {
-		return err
+		return underTest, err
 	}
-	arm := s.session.Arms[0]
-	arm.Build = built[builds.BenchFile]
-	if err := s.storeTarget(); err != nil {
-		return err
-	}
-	s.session.Stored.Percentiles = []runrecord.Metric{s.promise.Metric}
-	return s.session.Begin(arm.Build)
+	s.x.Arms[0].Build, s.x.Stored.Percentiles = built[builds.BenchFile], []runrecord.Metric{s.promise.Metric}
+	return built[builds.BenchFile], s.storeTarget()
 }
 
-// reopenSession loads the trials of the resumed session, and marks it as unfinished again.
-func (s *capacitySearch) reopenSession() error {
-	arm := s.session.Arms[0]
-	arm.Build = s.session.Stored.Build
-	arm.Build.BinarySHA256 = s.session.Stored.BinarySHA256 // Resume checks that the copy is unchanged
-	if err := s.session.Resume(nil); err != nil {
+// removeResult removes the saved result, which further trials make stale.
+func (s *capacitySearch) removeResult() error {
+	if err := os.Remove(filepath.Join(s.x.Stored.Dir, store.CapacityFile)); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := s.session.CheckSameCommit(); err != nil {
-		return err
-	}
-	// Further trials make the saved result stale.
-	resultFile := filepath.Join(s.session.Stored.Dir, store.CapacityFile)
-	if err := os.Remove(resultFile); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	s.session.Stored.EndedAt = nil
-	return store.WriteSession(s.session.Stored.Dir, s.session.Stored)
+	return nil
 }

@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/experiment/ratesearch"
 	"felix/internal/judge/absolute"
 	"felix/internal/judge/proviso"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/session"
-	"felix/internal/session/design"
 	"felix/internal/show/display"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
@@ -29,8 +29,8 @@ import (
 //
 // An interrupted search prints what it has found so far, but saves no result in its directory.
 func (s *capacitySearch) report(stdout io.Writer) int {
-	ctx := s.session.Stop.Soft // cancelled by the first Ctrl-C
-	found := s.rates.Found(s.session.Done)
+	ctx := s.x.Stop.Soft // cancelled by the first Ctrl-C
+	found := s.rates.Found(s.x.Done())
 	if found.Trials == 0 {
 		if err := ctx.Err(); err != nil {
 			return exit.Fail(s.stderr, err)
@@ -47,11 +47,11 @@ func (s *capacitySearch) report(stdout io.Writer) int {
 			return exit.FailWith(s.stderr, exit.Invalid, err)
 		}
 	}
-	printCapacity(s.options.TextOutput(stdout, s.stderr), s.options.Workload, result, s.session.Done)
+	printCapacity(s.options.TextOutput(stdout, s.stderr), s.options.Workload, result, s.x.Done())
 	if found.OutOfRoom {
 		s.say("the search has ended early, because the server has too little headroom for its trials")
 	} else if !result.Exact {
-		s.say("the search is not finished; " + s.session.ResumeHint())
+		s.say("the search is not finished; " + s.x.ResumeHint())
 	}
 	if err := s.options.WriteJSON(result, stdout); err != nil {
 		return exit.FailWith(s.stderr, exit.Invalid, err)
@@ -60,14 +60,14 @@ func (s *capacitySearch) report(stdout io.Writer) int {
 }
 
 // result combines the rate that the search found with the reason why higher rates break the promise.
-func (s *capacitySearch) result(found design.CapacityFound) (*store.Capacity, error) {
+func (s *capacitySearch) result(found ratesearch.CapacityFound) (*store.Capacity, error) {
 	ignoreSkippedLines := func(string, ...any) {}
-	records, err := store.NewSessionReader(ignoreSkippedLines).All(s.session.Stored, store.RecordsFile)
+	records, err := store.NewSessionReader(ignoreSkippedLines).All(s.x.Stored, store.RecordsFile)
 	if err != nil {
 		return nil, err
 	}
 	result := s.promise.Result(s.options.Workload, found, records)
-	result.SessionID, result.Dir = s.session.Stored.SessionID, s.session.Stored.Dir
+	result.SessionID, result.Dir = s.x.Stored.SessionID, s.x.Stored.Dir
 	var tooFast []*runrecord.Record // trials above the found rate that broke the promise
 	for _, r := range records {
 		if !r.Interrupted && r.Case.Rate > found.Rate && s.promise.Violation(r) != "" {
@@ -124,7 +124,7 @@ func printCapacity(w io.Writer, asked workload.Case, c *store.Capacity, done []s
 	trials := session.RecordsOf(done)
 	summary.PrintHeavyNoise(p, trials...)
 	if c.MsgsPerSec == nil {
-		someKept := slices.ContainsFunc(trials, design.Objective{Metric: c.Metric, Limit: time.Duration(c.LatencyLimitNs)}.KeptBy)
+		someKept := slices.ContainsFunc(trials, ratesearch.Objective{Metric: c.Metric, Limit: time.Duration(c.LatencyLimitNs)}.KeptBy)
 		text := phrase.Either(someKept, "no rate kept the limit reliably", "no trial kept the limit")
 		p.Toned(display.Bad, "capacity", "%s, n=%d", proviso.Append(text, c.Provisos), c.Trials)
 	} else {

@@ -65,7 +65,7 @@ func (s *capacitySearch) storeTarget() error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(s.session.Stored.Dir, targetFile), append(data, '\n'), 0o666)
+	return os.WriteFile(filepath.Join(s.x.Stored.Dir, targetFile), append(data, '\n'), 0o666)
 }
 
 // checkServer builds and tries the user's server, so that a mistake is not taken for a rate that is too high.

@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
+	"felix/internal/experiment/ratesearch"
 	"felix/internal/plan/omb"
-	"felix/internal/session/design"
 	"felix/latencydemo/internal/exit"
 	"felix/latencydemo/internal/options"
 )
@@ -26,7 +26,7 @@ func (s *capacitySearch) readWorkload(f *pflag.FlagSet, args []string) error {
 		return nil
 	}
 	budget := max(minWorkloadBudget, s.options.Reading.Budget)
-	for _, flag := range [][2]string{{"limit", design.WorkloadObjective}, {"budget", budget.String()}} {
+	for _, flag := range [][2]string{{"limit", ratesearch.WorkloadObjective}, {"budget", budget.String()}} {
 		if name, value := flag[0], flag[1]; !f.Changed(name) {
 			s.command = append(s.command, "--"+name, value)
 			if err := f.Set(name, value); err != nil {

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"slices"
 
+	"felix/internal/experiment"
 	"felix/internal/judge/absolute"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/proviso"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
-	"felix/internal/session/design"
 	"felix/internal/show/display"
 	"felix/internal/show/runkind"
 	"felix/latencydemo/internal/exit"
@@ -37,18 +37,13 @@ type comparison struct {
 	pending *recorder.Outcome
 }
 
-const (
-	// caseArm names the side of a pair that runs the case. The other side is named after the probe.
-	caseArm = "case"
-
-	// warmupPairIndex is the pair that only warms up the machine. Its results are discarded.
-	warmupPairIndex = 0
-)
+// caseArm names the side of a pair that runs the case. The other side is named after the probe.
+const caseArm = "case"
 
 // run runs the pairs, prints the summary and returns the exit code. Pairs with an invalid trial are
 // counted but not compared.
 func (x *comparison) run() int {
-	code := x.trials.run(x.design(), x.header(), x.save)
+	code := x.trials.run(x.policy(), x.header(), x.save)
 	if code == exit.Usage {
 		return code
 	}
@@ -69,10 +64,10 @@ func (x *comparison) run() int {
 // judge judges the trials of the case, for which a fault in the warm-up pair counts too. Those of the probe only complete pairs.
 func (x *comparison) judge(incomplete bool) *absolute.RunVerdict {
 	run := absolute.Run{Incomplete: incomplete}
-	for _, d := range x.session.Done {
+	for _, d := range x.Done() {
 		switch {
 		case d.Arm.Name != caseArm:
-		case d.Pair == warmupPairIndex:
+		case d.Pair == experiment.WarmUpPair:
 			run.Spare = append(run.Spare, d.Record)
 		default:
 			run.Trials = append(run.Trials, d.Record)
@@ -81,21 +76,16 @@ func (x *comparison) judge(incomplete bool) *absolute.RunVerdict {
 	return run.Judge()
 }
 
-// design returns the sequence of trials, with the command line for each side of a pair.
-func (x *comparison) design() *design.Pairs {
+// policy sets the arms, with the command line for each side of a pair, and returns the policy that measures them.
+func (x *comparison) policy() experiment.Policy {
 	o := x.options
 	caseArgs := options.WithoutFlags(o.Flags, o.Args, slices.Concat(options.ParentFlags, againstFlags)...)
 	sharedArgs := options.OnlyFlags(o.Flags, o.ExpandedArgs(o.Flags, o.Args), probeFlags...)
 	probeArgs := append(x.probe.Args(), sharedArgs...)
 	probeName := x.probe.Probe.String()
-	return &design.Pairs{
-		Pairs: o.Pairs,
-		Seed:  o.Sizes.Seed,
-		Arms: []*session.Arm{
-			newArm(caseArm, x.plan.Case, caseArgs),
-			newArm(probeName, x.probe, probeArgs),
-		},
-	}
+	x.Arms = []*session.Arm{newArm(caseArm, x.plan.Case, caseArgs), newArm(probeName, x.probe, probeArgs)}
+	x.Pairs = &experiment.Pairs{Arms: x.Arms, Seed: o.Sizes.Seed}
+	return experiment.Paired{Last: o.Pairs, Apart: true}
 }
 
 // againstFlags configure the comparison or the probe, and are not passed to the trials of the case.
@@ -128,7 +118,7 @@ func (x *comparison) printResult(paired *runrecord.Paired, pairs []*pairing.Pair
 // save is called after each trial. It writes a record of the probe immediately, and holds back a
 // record of the case as pending.
 func (x *comparison) save(t session.Trial, out *recorder.Outcome) error {
-	if t.Pair == warmupPairIndex {
+	if t.Pair == experiment.WarmUpPair {
 		x.options.RemoveUnfinished(out.Record.RunID)
 		return nil
 	}
@@ -177,12 +167,12 @@ func (x *comparison) writeIntermediate(out *recorder.Outcome) error {
 func (x *comparison) completePairs() (pairs []*pairing.Pair) {
 	var records []*runrecord.Record
 	arms := map[*runrecord.Record]string{}
-	for _, d := range x.session.Done {
+	for _, d := range x.Done() {
 		records, arms[d.Record] = append(records, d.Record), d.Arm.Name
 	}
 	all, _ := pairing.ByNumber(records, x.probe.Probe.String(), caseArm, func(r *runrecord.Record) string { return arms[r] })
 	for _, p := range all {
-		if p.Index != warmupPairIndex && p.IsWhole() {
+		if p.Index != experiment.WarmUpPair && p.IsWhole() {
 			pairs = append(pairs, &p)
 		}
 	}

@@ -10,13 +10,13 @@ import (
 	"strings"
 
 	"felix/internal/cli"
+	"felix/internal/experiment"
 	"felix/internal/judge/absolute"
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
-	"felix/internal/session/design"
 	"felix/internal/show/display"
 	"felix/internal/show/runkind"
 	"felix/internal/small/phrase"
@@ -34,13 +34,13 @@ import (
 //   - --trials runs the same workload several times.
 //   - --against runs two workloads, the arms of a comparison, in pairs of one trial each.
 type trials struct {
-	session   session.Session // without a directory; in Done, the record of a failed trial may hold only the error
-	options   *options.Options
-	plan      *runplan.Plan
-	stdout    io.Writer
-	stderr    io.Writer
-	text      io.Writer // human-readable output: stdout, or stderr if stdout carries JSON records
-	lastSaved int       // highest trial number in the --session directory before this series
+	*experiment.Experiment // in Done, the record of a failed trial may hold only the error
+	options                *options.Options
+	plan                   *runplan.Plan
+	stdout                 io.Writer
+	stderr                 io.Writer
+	text                   io.Writer // human-readable output: stdout, or stderr if stdout carries JSON records
+	lastSaved              int       // highest trial number in the --session directory before this series
 }
 
 // saveFunc stores the outcome of a trial.
@@ -48,12 +48,12 @@ type saveFunc func(session.Trial, *recorder.Outcome) error
 
 func newTrials(stop cli.Stops, o *options.Options, plan *runplan.Plan, stdout, stderr io.Writer) *trials {
 	return &trials{
-		session: session.Session{Stop: stop},
-		options: o,
-		plan:    plan,
-		stdout:  stdout,
-		stderr:  stderr,
-		text:    o.TextOutput(stdout, stderr),
+		Experiment: experiment.New(experiment.Plan{Config: session.Config{Stop: stop}}),
+		options:    o,
+		plan:       plan,
+		stdout:     stdout,
+		stderr:     stderr,
+		text:       o.TextOutput(stdout, stderr),
 	}
 }
 
@@ -61,7 +61,7 @@ func newTrials(stop cli.Stops, o *options.Options, plan *runplan.Plan, stdout, s
 func (x *trials) repeat() int {
 	o := x.options
 	childFlags := options.WithoutFlags(o.Flags, o.Args, options.ParentFlags...)
-	design := &design.Blocks{Arm: newArm("", x.plan.Case, childFlags), Trials: o.Repeat}
+	x.Arms = []*session.Arm{newArm("", x.plan.Case, childFlags)}
 	if o.Session != "" {
 		var err error
 		if x.lastSaved, err = options.LastTrial(o.Session); err != nil {
@@ -69,11 +69,11 @@ func (x *trials) repeat() int {
 		}
 	}
 	save := func(_ session.Trial, out *recorder.Outcome) error { return o.Write(out, x.stdout) }
-	code := x.run(design, x.repeatHeader(), save)
+	code := x.run(&experiment.Repeats{Trials: o.Repeat}, x.repeatHeader(), save)
 	if code == exit.Usage {
 		return code
 	}
-	records := session.RecordsOf(x.session.Done)
+	records := x.Records()
 	if n := len(records); n < o.Repeat {
 		fmt.Fprintf(x.text, "%-11s after %d of %d trials\n", "ended early", n, o.Repeat)
 	}
@@ -99,14 +99,15 @@ func keyLine(label, key string) string {
 	return text.String()
 }
 
-// run runs trials in the order that design chooses. It prints header before the first result and
+// run runs trials in the order that policy chooses. It prints header before the first result and
 // calls save for each record. A failed trial does not end the series. The series ends early if the
 // user interrupts it, if a trial rejects the flags or settings, if the trials are too short, or if save fails.
 //
 // The exit code is Usage if the first trial rejects the flags or settings, and Invalid if save
 // fails. Otherwise it is Valid, even if trials are invalid: the caller must check x.Done.
-func (x *trials) run(design session.Design, header string, save saveFunc) int {
-	switch err := x.session.Follow(design, func(t session.Trial) error { return x.runAndSave(t, header, save) }); {
+func (x *trials) run(policy experiment.Policy, header string, save saveFunc) int {
+	x.Run = func(t session.Trial) (*runrecord.Record, error) { return x.runAndSave(t, header, save) }
+	switch err := x.Measure(policy); {
 	case err == nil || errors.Is(err, errRejectedLater) || errors.Is(err, errUndersized):
 		return exit.Valid
 	case errors.Is(err, errRejected):
@@ -123,67 +124,66 @@ var (
 	errUndersized    = errors.New("the first trial is as undersized as was foreseen")
 )
 
-func (x *trials) runAndSave(t session.Trial, header string, save saveFunc) error {
+func (x *trials) runAndSave(t session.Trial, header string, save saveFunc) (*runrecord.Record, error) {
 	out, trialErr := x.runTrial(t)
 	flagsRejected := exit.IsUsageError(trialErr)
 	if flagsRejected && t.Slot.Trial == 1 { // both trials of the first pair are number 1
-		return errRejected
+		return nil, errRejected
 	}
-	if len(x.session.Done) == 0 {
+	if len(x.Done()) == 0 {
 		fmt.Fprint(x.text, header)
 	}
 	if trialErr == nil {
-		x.addRecord(t, out.Record)
+		x.place(t, out.Record)
 		summary.PrintTrial(x.text, x.label(t), out.Record, x.options.Verbose)
 		printConnSamples(x.text, x.options, out)
-		return cmp.Or(save(t, out), x.checkSize(out.Record))
+		return out.Record, cmp.Or(save(t, out), x.checkSize(out.Record))
 	}
-	if err := x.addFailure(t, trialErr, save); err != nil || !flagsRejected {
-		return err
+	failed, err := x.recordFailure(t, trialErr, save)
+	if err == nil && flagsRejected {
+		err = errRejectedLater
 	}
-	return errRejectedLater
+	return failed, err
 }
 
 // checkSize ends --trials if the first trial confirms that the length is too small. That cannot be refused beforehand, because
 // a server may be much faster than expected.
 func (x *trials) checkSize(r *runrecord.Record) error {
 	undersized := !r.Valid && !r.Interrupted && r.Has(finding.CodeUndersized)
-	if x.options.Pairs > 0 || len(x.session.Done) > 1 || !undersized || x.options.Undersized(x.plan) == "" {
+	if x.options.Pairs > 0 || len(x.Done()) > 0 || !undersized || x.options.Undersized(x.plan) == "" {
 		return nil
 	}
 	printLines(x.text, func(p *display.Page) { p.Line("hint", "%s", r.Obstacle().Hint) })
 	return errUndersized
 }
 
-// addFailure prints and counts a trial that produced no record. It saves a record of the failure only
+// recordFailure prints a trial that produced no record, and returns one of the failure. It saves that only
 // for --trials, and only if neither wrong flags nor an interrupt can explain it.
-func (x *trials) addFailure(t session.Trial, trialErr error, save saveFunc) error {
+func (x *trials) recordFailure(t session.Trial, trialErr error, save saveFunc) (*runrecord.Record, error) {
 	fmt.Fprintf(x.text, "%s FAILED: %v\n", x.label(t), trialErr)
-	interrupted := x.session.Stop.Soft.Err() != nil
+	interrupted := x.Stop.Soft.Err() != nil
 	if isInPair(t) || exit.IsUsageError(trialErr) || interrupted {
 		failed := &runrecord.Record{Error: new(trialErr.Error()), Interrupted: interrupted, Pair: &t.Pair}
 		failed.SetFindings(finding.Findings{finding.CodeOf(trialErr).Reason("%v", trialErr)})
-		x.session.Done = append(x.session.Done, session.Done{Trial: t, Record: failed})
-		return nil
+		return failed, nil
 	}
 	out, err := trial.Failed(x.plan, trialErr)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	x.addRecord(t, out.Record)
-	return save(t, out)
+	x.place(t, out.Record)
+	return out.Record, save(t, out)
 }
 
-// addRecord marks rec with its place in the series, and appends it to x.Done.
-func (x *trials) addRecord(t session.Trial, rec *runrecord.Record) {
+// place marks rec with its place in the series.
+func (x *trials) place(t session.Trial, rec *runrecord.Record) {
 	number := x.number(t)
 	rec.Trial = &number
-	rec.Order = new(x.lastSaved + len(x.session.Done) + 1)
+	rec.Order = new(x.lastSaved + len(x.Done()) + 1)
 	if isInPair(t) {
 		rec.Pair = &number
 	}
 	rec.Command = x.options.Args // runs the whole series; rec.Rerun repeats only this trial
-	x.session.Done = append(x.session.Done, session.Done{Trial: t, Record: rec})
 }
 
 // number returns the number under which t is shown and saved. The trials of a pair share its number.
@@ -228,10 +228,10 @@ func (x *trials) runTrial(t session.Trial) (*recorder.Outcome, error) {
 func (x *trials) runInThisProcess() (*recorder.Outcome, error) {
 	// There is no child process that a second Ctrl-C could kill, so it ends this one at once.
 	const exitDelay = 0
-	cancelExit := exit.AtSecondStop(x.session.Stop, exitDelay)
+	cancelExit := exit.AtSecondStop(x.Stop, exitDelay)
 	defer cancelExit()
 
-	out, err := runWithProgress(x.session.Stop.Soft, x.options, x.plan, x.stderr)
+	out, err := runWithProgress(x.Stop.Soft, x.options, x.plan, x.stderr)
 	if err != nil {
 		exit.Fail(x.stderr, err) // print the error, as a child process would
 	}
@@ -263,7 +263,7 @@ func (x *trials) runInChildProcess(t session.Trial) (*recorder.Outcome, error) {
 		Out:    filesDir,
 		Stderr: x.stderr,
 	}
-	ending, err := child.Run(x.session.Stop)
+	ending, err := child.Run(x.Stop)
 	if err != nil {
 		return nil, err
 	}

@@ -8,13 +8,13 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/experiment/ratesearch"
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/session"
-	"felix/internal/session/design"
 	"felix/latencydemo/internal/trial"
 	"felix/latencydemo/internal/trial/trialtest"
 )
@@ -112,7 +112,7 @@ func trialOfSearch(t *testing.T, m *trialtest.Machine, planned workload.PlannedC
 // really grows, by 3 % of the rate, must still break it.
 func TestSearchTellsAPauseFromAGrowingQueue(t *testing.T) {
 	simulated(t, func(t *testing.T, m *trialtest.Machine) {
-		objective := design.Objective{Metric: runrecord.P50, Limit: 20 * time.Second}
+		objective := ratesearch.Objective{Metric: runrecord.P50, Limit: 20 * time.Second}
 		c := labCase(t, workload.Case{Payload: 1000, Overload: true}, map[string]string{"slow": "*:400kB"})
 		for _, tt := range []struct {
 			rate      float64
@@ -138,7 +138,7 @@ func TestSearchTellsAPauseFromAGrowingQueue(t *testing.T) {
 func TestSearchFindsTheRate(t *testing.T) {
 	simulated(t, func(t *testing.T, m *trialtest.Machine) {
 		const capacity, budget = 400, time.Minute
-		objective := design.Objective{Metric: runrecord.P50, Limit: 20 * time.Second}
+		objective := ratesearch.Objective{Metric: runrecord.P50, Limit: 20 * time.Second}
 		c := labCase(t, workload.Case{Payload: 1000, Overload: true}, map[string]string{"slow": "*:400kB"})
 		arm := &session.Arm{
 			Grid: &grid.Grid{}, Plans: []runrecord.Plan{{}},

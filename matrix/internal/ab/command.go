@@ -4,9 +4,10 @@ package ab
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 
+	"felix/internal/experiment"
+	"felix/internal/experiment/watch"
 	"felix/internal/judge/gate"
 	"felix/internal/session/builds"
 	"felix/matrix/internal/cmd"
@@ -43,15 +44,15 @@ func compare(c *cmd.Console, o *Options, repeatArgs []string) (int, error) {
 	d.RepeatArgs = repeatArgs
 	g := newGated(c, o, d)
 	if d.Kind == gate.KindAA {
-		return o.Run(g.x, g.gate.Policy(g.writeMeasuring), g.reportAA)
+		return o.Run(g.x, g.gate, g.writeMeasuring, g.reportAA)
 	}
-	return o.Run(g.x, g.gate.Policy(g.writePlan), g.report)
+	return o.Run(g.x, g.gate, g.writePlan, g.report)
 }
 
 // Judge measures a comparison as matrix ab does, and returns the verdict without printing it.
 func (o *Options) Judge(c *cmd.Console, d *engine.Draft) (gate.Result, error) {
 	g := newGated(c, o, d)
-	if err := g.x.OpenAndMeasure(g.gate.Policy(g.writePlan)); err != nil {
+	if err := g.x.OpenAndMeasure(g.gate); err != nil {
 		return nil, err
 	}
 	return g.gate.Result(), nil
@@ -75,22 +76,22 @@ func (o *Options) NewEngine(c *cmd.Console, d *engine.Draft) *engine.Engine {
 	return engine.New(c, d, o.secretFlags(d.Arms))
 }
 
-// Run takes a comparison from its plan to its report, which returns the exit code.
-func (o *Options) Run(x *engine.Engine, p engine.Policy, report func() (int, error)) (code int, err error) {
+// Run takes a comparison from its plan to its report, which returns the exit code. writePlan is for --dry-run.
+func (o *Options) Run(x *engine.Engine, p experiment.Policy, writePlan func(watch.Plan), report func() (int, error)) (code int, err error) {
 	defer x.WatchStops()()
 	if o.DryRun {
-		return cmd.ExitOK, x.DryRun(p)
+		return cmd.ExitOK, x.DryRun(p, writePlan)
 	}
 	code, err = o.measureAndReport(x, p, report)
-	if err == nil && len(x.Session.Done) > 0 { // identical binaries pass without a trial
+	if err == nil && len(x.Experiment.Done()) > 0 { // identical binaries pass without a trial
 		x.Report(&o.Options, x.Dir())
 	}
 	return code, err
 }
 
 // measureAndReport holds the session's locks while it measures and prints the result.
-func (o *Options) measureAndReport(x *engine.Engine, p engine.Policy, report func() (int, error)) (code int, err error) {
-	release, err := x.Open(p)
+func (o *Options) measureAndReport(x *engine.Engine, p experiment.Policy, report func() (int, error)) (code int, err error) {
+	release, err := x.Open()
 	if err != nil {
 		return 0, err
 	}
@@ -98,12 +99,12 @@ func (o *Options) measureAndReport(x *engine.Engine, p engine.Policy, report fun
 	if err := cmd.WriteSessionFile(o.SessionFile, x.Dir()); err != nil {
 		return 0, err
 	}
-	fmt.Fprintf(x.Stderr, "session    %s\n", x.Dir())
-	if err := x.Measure(); err != nil {
+	x.WriteBriefPlan(p)
+	if err := x.Experiment.Measure(p); err != nil {
 		return 0, err
 	}
 	if x.Interrupted() {
-		x.Log(x.Session.ResumeHint())
+		x.Log(x.Experiment.ResumeHint())
 	}
 	return report()
 }

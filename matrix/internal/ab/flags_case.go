@@ -7,11 +7,11 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"felix/internal/experiment/ratesearch"
 	"felix/internal/judge/absolute"
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
-	"felix/internal/session/design"
 	"felix/internal/small/secret"
 	"felix/matrix/internal/cmd"
 	"felix/matrix/internal/engine"
@@ -74,10 +74,10 @@ func shorten(planned *workload.PlannedCase, limits []absolute.Limit) {
 	if !plain || sizes.Duration > 0 || sizes.Total > 0 || sizes.MaxDeliveries > 0 {
 		return
 	}
-	needed := design.MessagesFor(runrecord.P50)
+	needed := ratesearch.MessagesFor(runrecord.P50)
 	for _, l := range limits {
 		if l.Metric.Info().Percentile > 0 {
-			needed = max(needed, design.MessagesFor(l.Metric))
+			needed = max(needed, ratesearch.MessagesFor(l.Metric))
 		}
 	}
 	switch {
@@ -85,7 +85,7 @@ func shorten(planned *workload.PlannedCase, limits []absolute.Limit) {
 		timeFor := func(messages float64) time.Duration {
 			return c.Shape().LongestTimeFor(messages).Round(time.Millisecond)
 		}
-		sizes.Duration = max(shortestTrial, timeFor(needed), min(longestTrial, timeFor(design.MessagesFor(runrecord.P99))))
+		sizes.Duration = max(shortestTrial, timeFor(needed), min(longestTrial, timeFor(ratesearch.MessagesFor(runrecord.P99))))
 	case needed > closedLoopTotal:
 		sizes.Total = int64(needed)
 	default: // unlike a total, this lets a slow server end earlier

@@ -17,7 +17,6 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/session"
-	"felix/internal/small/phrase"
 	"felix/matrix/internal/cmd"
 	"felix/matrix/internal/engine"
 	"felix/presets"
@@ -45,7 +44,7 @@ func (o *Options) NewDraft() *engine.Draft {
 }
 
 func (o *Options) invocation() engine.Invocation {
-	return engine.Invocation{Budget: o.Budget, Timeout: o.Timeout, Calibrate: o.Calibrate, NoWait: o.NoWait, AllowUnknown: o.allowUnknown}
+	return engine.Invocation{Budget: o.Budget, Timeout: o.Timeout, Calibrate: o.Calibrate, NoWait: o.NoWait, Verbose: o.Verbose, AllowUnknown: o.allowUnknown}
 }
 
 // planner drafts a comparison from a gate and the flags.
@@ -83,9 +82,6 @@ func (o *Options) plan(c *cmd.Console, arms []ArmFlags) (*engine.Draft, error) {
 	}
 	if err := p.FitPairs(); err != nil {
 		return nil, err
-	}
-	if least := p.Estimate().TimeFor(p.FewestPairs()); p.Budget > 0 && least > p.Budget {
-		p.Logf("budget %v may be too short: a pass takes at least %s", p.Budget, phrase.About(least))
 	}
 	return p.Draft, o.CheckDir()
 }

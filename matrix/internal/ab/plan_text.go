@@ -2,13 +2,13 @@ package ab
 
 import (
 	"fmt"
-	"io"
 	"runtime"
 	"slices"
 	"strconv"
-	"strings"
 
 	"felix/internal/cli/caseflags"
+	"felix/internal/experiment"
+	"felix/internal/experiment/watch"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/workload"
@@ -20,125 +20,109 @@ import (
 	"felix/matrix/internal/engine"
 )
 
-func (g *gated) writePlan(w io.Writer) {
-	g.writeMeasuring(w)
-	g.writeEnding(w)
+// writePlan prints the whole plan of a gate, but for its duration.
+func (g *gated) writePlan(p watch.Plan) {
+	g.writeMeasuring(p)
+	if g.explainsFailures() {
+		felix := g.x.Arms.Head().Grid.Cells[0].Case.System == workload.SystemFelix
+		p.Line("explains", "a failure, from %s (not with --no-explain)", phrase.Either(felix, "CPU profiles", "the CPU time and memory of the server"))
+	}
+	if budget := g.x.Experiment.Budget; budget > 0 {
+		p.Line("budget", "%v: undecided by then is inconclusive, with the figures so far", budget)
+	}
 }
 
-// writeMeasuring prints what will be measured, and how long it will take.
-func (g *gated) writeMeasuring(w io.Writer) {
-	g.writePlannedGate(w)
+// writeMeasuring prints what will be measured.
+func (g *gated) writeMeasuring(p watch.Plan) {
+	g.writePlannedGate(p)
 	for i, a := range g.x.Arms {
-		if g.opts.DryRun && (i == 0 || a.Target.File != g.x.Arms[0].Target.File) {
-			a.Target.WriteReading(w)
+		if i == 0 || a.Target.File != g.x.Arms[0].Target.File {
+			a.Target.WriteReading(p)
 		}
 	}
 	if g.x.Range != nil {
-		g.writeCommits(w)
+		g.writeCommits(p)
 	} else {
-		g.writeArms(w)
+		for _, a := range g.x.Arms {
+			p.Line(a.Name, "%s", a.Text())
+		}
+	}
+	for _, text := range g.x.Doubts() {
+		p.Line("warning", "%s", text)
 	}
 	if g.x.Bench == gate.BenchHead {
-		fmt.Fprintf(w, "bench      %s\n", engine.BenchOfBrokers)
+		p.Line("bench", "%s", engine.BenchOfBrokers)
 	} else if g.x.BenchInBase {
-		fmt.Fprintln(w, "bench      head's, which has changed: the broker and client of base are built into it")
+		p.Line("bench", "head's, which has changed: the broker and client of base are built into it")
 	}
-	g.writePlannedCases(w)
-	g.writePlannedPairs(w)
-	g.writePlannedTimes(w)
-}
-
-func (g *gated) writeArms(w io.Writer) {
-	for _, a := range g.x.Arms {
-		fmt.Fprintf(w, "%-10s %s\n", a.Name, a.Text())
-	}
-	for _, text := range g.x.MutedSettings() {
-		fmt.Fprintln(w, strings.Join(display.Wrap("warning    "+text, display.Columns, "           "), "\n"))
-	}
-	if g.x.Behind != "" {
-		fmt.Fprintln(w, strings.Join(display.Wrap("behind     "+g.x.Behind, display.Columns, "           "), "\n"))
+	g.writePlannedCases(p)
+	if onlyLong := g.x.Arms[0].Grid.Cells[0].Long; !onlyLong { // long cases come last, and have their own numbers of pairs
+		g.writePlannedPairs(p)
 	}
 }
 
-func (g *gated) writeCommits(w io.Writer) {
+func (g *gated) writeCommits(p watch.Plan) {
 	r := g.x.Range
-	fmt.Fprintf(w, "commits    %d of %d; the first is base and the last is head; a pair is a round of all\n",
-		len(r.Commits), r.Commits[len(r.Commits)-1].Position+1)
+	p.Line("commits", "%d of %d; the first is base and the last is head; a pair is a round of all", len(r.Commits), r.Commits[len(r.Commits)-1].Position+1)
 	for _, c := range r.Commits {
-		title := r.Title(c.Arm)
-		if c.Skipped != "" {
-			title = "skipped: " + title
-		}
-		fmt.Fprintln(w, phrase.Cut(fmt.Sprintf("  %3d  %s", c.Position+1, title), display.Width()))
+		title := phrase.Either(c.Skipped != "", "skipped: ", "") + r.Title(c.Arm)
+		fmt.Fprintln(p, phrase.Cut(fmt.Sprintf("  %3d  %s", c.Position+1, title), display.Width()))
 	}
 }
 
-// missingOn has the lines of a plan that say what an operating system keeps from a gate.
-var missingOn = map[string]string{
-	"darwin": "macOS      CPU time and memory are NOT JUDGED for a server that runs already or in a container;\n" +
-		"           noise is not detected, nothing is bound to CPUs, and rates are measured without slices\n",
-}
-
-func (g *gated) writePlannedGate(w io.Writer) {
-	failPercent := 100 * g.x.Spec.FailMargin
-	passPercent := 100 * g.x.Spec.PassMargin
-	fmt.Fprintf(w, "gate       %s: fails if head is significantly more than %.4g %% worse,\n", g.x.Gate, failPercent)
-	fmt.Fprintf(w, "           passes if significantly less than %.4g %% (alpha %v, %s)\n", passPercent, g.x.Spec.Alpha, phrase.Count(g.draft.Tests, "test"))
-	fmt.Fprintf(w, "           for a rate, these margins are %s and %s\n",
-		verdict.MarginText(runrecord.DeliveredBytesPerSec, g.x.Spec.FailMargin),
-		verdict.MarginText(runrecord.DeliveredBytesPerSec, g.x.Spec.PassMargin))
+func (g *gated) writePlannedGate(p watch.Plan) {
+	s := &g.x.Spec
+	fmt.Fprintf(p, "gate       %s: fails if head is significantly more than %.4g %% worse,\n", g.x.Gate, 100*s.FailMargin)
+	p.Line("", "passes if significantly less than %.4g %% (alpha %v, %s)", 100*s.PassMargin, s.Alpha, phrase.Count(g.draft.Tests, "test"))
+	p.Line("", "for a rate, these margins are %s and %s",
+		verdict.MarginText(runrecord.DeliveredBytesPerSec, s.FailMargin), verdict.MarginText(runrecord.DeliveredBytesPerSec, s.PassMargin))
 	if len(g.draft.Omits) > 0 {
-		omits := "omits      the default gate's " + phrase.List(g.draft.Omits) + ","
-		fmt.Fprintln(w, strings.Join(display.Wrap(omits, display.Columns, "           "), "\n"))
-		fmt.Fprintln(w, "           which a file keeps if it names no grids")
+		p.Line("omits", "the default gate's %s, which a file keeps if it names no grids", phrase.List(g.draft.Omits))
 	}
-	if len(g.x.Spec.Margins) > 0 {
-		fmt.Fprintf(w, "margins    %s\n", g.x.Spec.Margins)
+	if len(s.Margins) > 0 {
+		p.Line("margins", "%s", s.Margins)
 	}
-	if len(g.x.Spec.Cost) > 0 {
-		margin := g.x.Spec.CostMargin()
-		fmt.Fprintf(w, "cost       %s the server's CPU time (margins %.3g %% and %.3g %%), its memory and p50\n",
-			phrase.Plural(len(g.x.Spec.Cost)/len(g.x.Arms), "case judges", "cases judge"), 100*margin.Fail, 100*margin.Pass)
+	if len(s.Cost) > 0 {
+		margin := s.CostMargin()
+		p.Line("cost", "%s the server's CPU time (margins %.3g %% and %.3g %%), its memory and p50",
+			phrase.Plural(len(s.Cost)/len(g.x.Arms), "case judges", "cases judge"), 100*margin.Fail, 100*margin.Pass)
 	}
-	if g.x.Spec.Watch {
-		fmt.Fprintln(w, "watches    every other recorded figure, which fails if it is more than twice as bad")
+	if s.Watch {
+		p.Line("watches", "every other recorded figure, which fails if it is more than twice as bad")
 	}
-	fmt.Fprint(w, missingOn[runtime.GOOS])
-	for _, l := range g.x.Spec.Limits {
-		fmt.Fprintf(w, "limit      %s\n", l.Text)
+	if runtime.GOOS == "darwin" {
+		p.Line("macOS", "CPU time and memory are NOT JUDGED for a server that runs already or in a container; "+
+			"noise is not detected, nothing is bound to CPUs, and rates are measured without slices")
+	}
+	for _, l := range s.Limits {
+		p.Line("limit", "%s", l.Text)
 	}
 }
 
-func (g *gated) writePlannedCases(w io.Writer) {
-	cases := g.x.Arms[0].Grid.Cells
-	cmd.WriteLeftOut(w, g.x.Arms[0].Grid)
-	caseflags.WriteReading(w, g.opts.Flags, g.opts.Reading)
-	var proved, scouted, long []int
-	for i := range cases {
-		switch {
-		case cases[i].Long:
-			long = append(long, i)
-		case cases[i].IsOnlyScouted(g.x.Spec.Scouting):
-			scouted = append(scouted, i)
-		default:
-			proved = append(proved, i)
+func (g *gated) writePlannedCases(p watch.Plan) {
+	cmd.WriteLeftOut(p, g.x.Arms[0].Grid)
+	caseflags.WriteReading(p, g.opts.Flags, g.opts.Reading)
+	listed := 0
+	for _, group := range []struct {
+		long, scouted bool
+		label, text   string
+	}{
+		{false, false, "cases", ""},
+		{false, true, "scouts", ", with one pair each, and more for one that looks worse or may drop"},
+		{true, true, "long", fmt.Sprintf(", with one pair for stalls and drift, early in the gate; a failure takes about %d", verdict.PairsToFailLong)},
+	} {
+		var names, times []string
+		for i, c := range g.x.Arms[0].Grid.Cells {
+			if c.Long == group.long && g.x.Experiment.Pairs.OnlyScouts(i) == group.scouted {
+				names = append(names, g.x.Arms.CaseName(i))
+				times = append(times, phrase.About(g.x.Experiment.PairTime(i))+" per pair"+serverCPUsText(g.x.Arms.Head().FullGrid.Cells[i].Case.CPUs))
+			}
 		}
-	}
-	if len(proved) > 0 {
-		fmt.Fprintf(w, "cases      %d\n", len(proved))
-	}
-	for line, i := range slices.Concat(proved, scouted, long) {
-		if line == len(proved)+len(scouted) {
-			fmt.Fprintf(w, "long       one pair for stalls and drift, early in the gate; a failure takes about %d pairs\n", verdict.PairsToFailLong)
-		} else if line == len(proved) {
-			fmt.Fprintf(w, "scouts     %d, with one pair each, and more for one that looks worse or may drop\n", len(scouted))
+		if names != nil {
+			p.Line(group.label, "%d%s", len(names), group.text)
+			p.Cases(listed+1, names, times)
+			listed += len(names)
 		}
-		takes := phrase.About(g.x.Estimate().TrialTime(g.x.Arms[0], i)) + " per trial"
-		if cases[i].Long {
-			takes = phrase.About(g.x.Estimate().PairTime(i)) + " per pair"
-		}
-		cpus := g.x.Arms.Head().FullGrid.Cells[i].Case.CPUs
-		fmt.Fprintf(w, "  %3d  %s  %s%s\n", line+1, g.x.Arms.CaseName(i), takes, serverCPUsText(cpus))
 	}
 }
 
@@ -151,66 +135,25 @@ func serverCPUsText(cpus workload.CPUs) string {
 	return ", server on " + phrase.Count(n, "CPU") + phrase.Either(cpus.BrokerIsAlone(), "", " shared with the clients")
 }
 
-func (g *gated) writePlannedPairs(w io.Writer) {
-	if g.x.Resumed {
-		if done := g.x.Design.CompletePairs(g.x.Session.Done); done > 0 {
-			fmt.Fprintf(w, "recorded   %s already\n", phrase.Count(done, "pair"))
-		}
+// writePlannedPairs prints how many pairs a case gets, and when the gate will try to decide.
+func (g *gated) writePlannedPairs(p watch.Plan) {
+	x := g.x
+	p.Line("pairs", "%s%d of every case%s, in random order, seed %d", phrase.Either(!x.AllPairs && x.FewestPairs() < x.Pairs, "up to ", ""),
+		x.Pairs, phrase.Either(x.FirstPair == experiment.WarmUpPair, ", after one that is discarded", ""), x.Seed)
+	if size := x.BlockPairs(); size > 1 {
+		p.Line("servers", "stay up for %d pairs, which count as one, so n is at most %d", size, x.Pairs/size)
 	}
-	if g.hasOnlyLongCases() {
-		return
-	}
-	pairs := strconv.Itoa(g.x.Pairs)
-	if !g.x.AllPairs && g.x.FewestPairs() < g.x.Pairs {
-		pairs = "up to " + pairs
-	}
-	pairs += " of every case"
-	if g.x.FirstPair == engine.WarmUpPair {
-		pairs += ", after one that is discarded"
-	}
-	fmt.Fprintf(w, "pairs      %s, in random order, seed %d\n", pairs, g.x.Seed)
-	if size := g.x.BlockPairs(); size > 1 {
-		fmt.Fprintf(w, "servers    stay up for %d pairs, which count as one, so n is at most %d\n", size, g.x.Pairs/size)
-	}
-}
-
-// hasOnlyLongCases reports whether the numbers of pairs of the gate apply to no case. Long cases come last.
-func (g *gated) hasOnlyLongCases() bool { return g.x.Arms[0].Grid.Cells[0].Long }
-
-// writePlannedTimes prints when the gate will try to decide.
-func (g *gated) writePlannedTimes(w io.Writer) {
-	if g.hasOnlyLongCases() {
-		fmt.Fprintf(w, "duration   a pass takes at least %s\n", phrase.About(g.x.Estimate().TimeFor(1)))
-		return
-	}
-	if g.x.AllPairs { // all are run
-		fmt.Fprintf(w, "duration   about %s\n", phrase.About(g.x.Estimate().TimeFor(g.x.Pairs)))
+	if x.AllPairs || x.Settles != nil {
 		return
 	}
 	stops := "after any pair"
-	if looks := g.x.Spec.Looks; len(looks) > 0 {
-		counts := phrase.Each(slices.Compact(slices.Concat([]int{g.x.Spec.FirstStop()}, looks)), strconv.Itoa)
-		stops = "only after " + enum.OneOf(counts) + " pairs"
-	} else if g.x.Spec.Early > 0 {
-		stops += fmt.Sprintf(" from pair %d on", g.x.Spec.Early)
+	if looks := x.Spec.Looks; len(looks) > 0 {
+		stops = "only after " + enum.OneOf(phrase.Each(slices.Compact(slices.Concat([]int{x.Spec.FirstStop()}, looks)), strconv.Itoa)) + " pairs"
+	} else if x.Spec.Early > 0 {
+		stops += fmt.Sprintf(" from pair %d on", x.Spec.Early)
 	}
-	fmt.Fprintf(w, "stops      when it is decided, %s\n", stops)
-	if g.x.Within > 0 {
-		fmt.Fprintf(w, "           but not before the change in each case's main figure is known within %s\n", g.x.Within)
-	}
-	fewest := g.x.FewestPairs()
-	fmt.Fprintf(w, "duration   a pass takes at least %d pairs, or about %s\n", fewest, phrase.About(g.x.Estimate().TimeFor(fewest)))
-}
-
-// writeEnding prints what follows a failure, and the end of the budget.
-func (g *gated) writeEnding(w io.Writer) {
-	if g.explainsFailures() && g.x.Arms.Head().Grid.Cells[0].Case.System != workload.SystemFelix {
-		fmt.Fprintln(w, "explains   a failure, from the CPU time and memory of the server (not with --no-explain)")
-	} else if g.explainsFailures() && !g.hasOnlyLongCases() {
-		fmt.Fprintf(w, "explains   a failure, from CPU profiles that take up to %s more (not with --no-explain)\n",
-			phrase.About(g.x.Estimate().LongestProfilingTime()))
-	}
-	if g.x.Budget > 0 {
-		fmt.Fprintf(w, "budget     %v: undecided by then is inconclusive, with the figures so far\n", g.x.Budget)
+	p.Line("stops", "when it is decided, %s; a pass takes at least %d pairs", stops, x.FewestPairs())
+	if x.Within > 0 {
+		p.Line("", "but not before the change in each case's main figure is known within %s", x.Within)
 	}
 }

@@ -59,7 +59,7 @@ func (g *gated) caveats() (caveats []string) {
 // sameCommit returns the commit id if measuring was skipped because base and head are the same commit, and
 // "" otherwise.
 func (g *gated) sameCommit() string {
-	if len(g.x.Session.Done) > 0 || !g.x.Description.SameCode() {
+	if len(g.x.Experiment.Done()) > 0 || !g.x.Description.SameCode() {
 		return ""
 	}
 	base, head := &g.x.Arms[0].Build, &g.x.Arms.Head().Build

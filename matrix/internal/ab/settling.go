@@ -3,13 +3,14 @@ package ab
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/experiment"
+	"felix/internal/experiment/watch"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
@@ -18,7 +19,6 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
-	"felix/internal/session"
 	"felix/internal/session/lookup"
 	"felix/internal/show/display"
 	"felix/internal/small/phrase"
@@ -143,28 +143,40 @@ func (o *Options) settle(c *cmd.Console, d *engine.Draft, arms []ArmFlags) (int,
 	thorough := d.Resumes != nil || d.Budget > 0 || d.Within > 0
 	d.Budget = cmp.Or(d.Budget, settle.DefaultBudget)
 	g := newGated(c, o, d)
-	x := g.x
-	x.Session.Started = func(t session.Trial) { x.ShowTrial(t, max(0, x.Budget-time.Since(x.Began))) }
-	x.Session.Ended = func(trial session.Done) {
-		x.TrialEnded(trial, x.Log)
-		if arms != nil {
-			x.Session.FailOn(arms[slices.Index(x.Session.Arms, trial.Arm)].repeats.Check(trial.Record))
+	return o.Run(g.x, &settling{x: g.x, arms: arms, thorough: thorough}, g.writeSettlingPlan, g.reportSettling)
+}
+
+// settling is the policy of a comparison of two sessions.
+type settling struct {
+	x        *engine.Engine
+	arms     []ArmFlags // nil for a restored comparison
+	thorough bool
+}
+
+func (s *settling) Decide(e *experiment.Experiment) (experiment.Decision, error) {
+	for _, trial := range e.Done() {
+		if s.arms != nil {
+			if err := s.arms[slices.Index(e.Arms, trial.Arm)].repeats.Check(trial.Record); err != nil {
+				return experiment.Decision{}, err
+			}
 		}
 	}
-	x.Design.Only = []int{0}
-	x.Design.After = func(int) bool {
-		next := nextCase(x, thorough)
-		x.GiveNextPairsTo(next)
-		return next >= 0
+	next := 0
+	if e.Pairs.Complete(e.Done()) > 0 {
+		next = nextCase(s.x, s.thorough)
 	}
-	return o.Run(x, x.Paired(g.writeSettlingPlan), g.reportSettling)
+	d := s.x.NextPairs([]int{next}, store.MaxTrials)
+	d.Loads = s.x.Loads(func(int, string) bool { return true })
+	return d, nil
 }
+
+func (s *settling) Rest(*experiment.Experiment) time.Duration { return 0 }
 
 // nextCase returns the index of the case that gets the next pair, or -1. If thorough, it goes on after a regression.
 func nextCase(x *engine.Engine, thorough bool) int {
 	planned, block := x.Arms[0].Grid.Cells, x.BlockPairs()
 	for i := range planned {
-		if justWarmed := x.FirstPair == engine.WarmUpPair && x.Design.OpenPair(i) == engine.WarmUpPair+1; justWarmed {
+		if justWarmed := x.FirstPair == experiment.WarmUpPair && x.LatestPair(i) == experiment.WarmUpPair; justWarmed {
 			return i
 		}
 	}
@@ -182,13 +194,13 @@ func nextCase(x *engine.Engine, thorough bool) int {
 			return r.Case == name && r.Pairs < x.Spec.MaxPairs && r.Outcome == verdict.Inconclusive
 		}
 		cases = append(cases, settle.Case{
-			Pairs:    max(0, x.Design.OpenPair(i)-1) / block,
-			PairTime: x.Estimate().PairTime(i) * time.Duration(block),
+			Pairs:    max(0, x.LatestPair(i)) / block,
+			PairTime: x.Experiment.PairTime(i) * time.Duration(block),
 			Main:     mainResult(v.Metrics, name, &planned[i]),
 			Wanted:   slices.Contains(wanted, name) || slices.ContainsFunc(v.Metrics, isOpen), // a gate that has failed wants nothing
 		})
 	}
-	return settle.Next(cases, settle.Clock{Used: time.Since(x.Began), Budget: x.Budget}, thorough)
+	return settle.Next(cases, settle.Clock{Used: x.Experiment.Used(), Budget: x.Experiment.Budget}, thorough)
 }
 
 // mainResult returns the result for the main metric of the named case, or nil.
@@ -200,15 +212,11 @@ func mainResult(results []verdict.MetricResult, name string, planned *workload.P
 	return nil
 }
 
-func (g *gated) writeSettlingPlan(w io.Writer) {
+func (g *gated) writeSettlingPlan(p watch.Plan) {
 	if o := g.opts; o.headSession != nil {
-		fmt.Fprintf(w, "settles    what is unclear between %s\n           and %s, the most suspect case first\n", o.baseSession.Dir, o.headSession.Dir)
+		p.Line("settles", "what is unclear between %s and %s, the most suspect case first", o.baseSession.Dir, o.headSession.Dir)
 	}
-	g.writePlannedGate(w)
-	g.writeArms(w)
-	g.writePlannedCases(w)
-	g.writePlannedPairs(w)
-	g.writeEnding(w)
+	g.writePlan(p)
 }
 
 func (g *gated) reportSettling() (int, error) {

@@ -67,7 +67,7 @@ func SweepCommand(c *cmd.Console, args []string) (int, error) {
 		return 0, err
 	}
 	g := newGated(c, o, d)
-	return o.Run(g.x, g.gate.Policy(g.writePlan), g.report)
+	return o.Run(g.x, g.gate, g.writePlan, g.report)
 }
 
 // configureSweep returns the stored sweep for --resume, or else a new one of up to so many commits.

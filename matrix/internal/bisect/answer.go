@@ -68,7 +68,8 @@ func (b *bisection) explain(suspects []string) error {
 	}
 	b.Logf("measuring what became slower, in %d pairs", explainedPairs)
 
-	release, err := x.Open(x.Guided(func(int) bool { return false })) // never stop early
+	allPairs := x.Until(func(int) bool { return false })
+	release, err := x.Open()
 	if _, unmeasurable := errors.AsType[engine.UnmeasurableError](err); unmeasurable {
 		b.Logf("no explanation, because the commit before does not run: %v", err)
 		return nil
@@ -78,7 +79,7 @@ func (b *bisection) explain(suspects []string) error {
 	}
 	defer release() // keep the locks during Explain, which runs more trials
 
-	err = x.Measure()
+	err = x.Experiment.Measure(allPairs)
 	if b.reportIfInterrupted() { // takes precedence over err
 		return nil
 	}

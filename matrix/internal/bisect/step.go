@@ -47,7 +47,7 @@ func (b *bisection) classify(commit string) (bisectStep, error) {
 	if err != nil {
 		return step, err
 	}
-	if err := x.OpenAndMeasure(x.Guided(func(int) bool { return b.judgeStep(&step, x) })); err != nil {
+	if err := x.OpenAndMeasure(x.Until(func(int) bool { return b.judgeStep(&step, x) })); err != nil {
 		return step, err
 	}
 	if step.Side == verdict.SideUnknown && step.Why == "" {

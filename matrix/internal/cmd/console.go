@@ -89,6 +89,3 @@ func WriteSessionFile(file, dir string) error {
 	}
 	return nil
 }
-
-// ProgressBarWidth is the width of a progress bar, in characters.
-const ProgressBarWidth = 24

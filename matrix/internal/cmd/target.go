@@ -47,13 +47,24 @@ func (o *Options) CheckKeepServer(grids ...*grid.Grid) error {
 
 // WriteLeftOut prints the line of a plan that says which cells have no meaning against the server, if there are any.
 func WriteLeftOut(w io.Writer, g *grid.Grid) {
+	for _, text := range leftOut(g) {
+		fmt.Fprintf(w, "left out   %s\n", text)
+	}
+}
+
+// LogLeftOut is WriteLeftOut for a command that is about to measure.
+func (c *Console) LogLeftOut(g *grid.Grid) {
+	for _, text := range leftOut(g) {
+		c.Log("left out " + text)
+	}
+}
+
+func leftOut(g *grid.Grid) []string {
 	cells := map[string]int{}
 	for _, reason := range g.LeftOut {
 		cells[reason]++
 	}
-	for _, reason := range phrase.MostFrequentFirst(cells) {
-		fmt.Fprintf(w, "left out   %s: %s\n", phrase.Count(cells[reason], "case"), reason)
-	}
+	return phrase.Each(phrase.MostFrequentFirst(cells), func(reason string) string { return phrase.Count(cells[reason], "case") + ": " + reason })
 }
 
 // ResumeTarget returns the target of a stored session, with its secrets. They come from its files and variables, or from

@@ -50,24 +50,6 @@ func (s Arms) CaseName(caseIndex int) string {
 	return cmp.Or(strings.Join(slices.DeleteFunc(strings.Fields(name), ofOneSide), " "), name)
 }
 
-// briefCaseName is CaseName for lines of progress. A case from flags is named by all its factors, which would not fit into them.
-func (s Arms) briefCaseName(caseIndex int) string {
-	const mostColumns = 40
-	if name := s.CaseName(caseIndex); len(name) <= mostColumns || len(s[0].Grid.Cells) > 1 {
-		return name
-	}
-	return "the case"
-}
-
-// progressName returns the name of the arm, and its system if the sides differ in that.
-func (s Arms) progressName(a *session.Arm, caseIndex int) string {
-	system := a.Grid.Cells[caseIndex].Case.System
-	if !s.ManyArms() && slices.ContainsFunc(s, func(other *Arm) bool { return other.Grid.Cells[caseIndex].Case.System != system }) {
-		return a.Name + " (" + system.String() + ")"
-	}
-	return a.Name
-}
-
 // indexOfReportedCase returns the index of the case that reports call name, or -1. Such a name omits the
 // settings in which the arms differ.
 func (s Arms) indexOfReportedCase(name string) int {

@@ -165,7 +165,7 @@ func (p *preparation) provideOneBench() error {
 	err := p.provideProgramsPerArm()
 	ofBase, ofHead := base.Build.BenchDigest, head.Build.BenchDigest
 	switch {
-	case !p.MayFallBack || p.x.policy.AsGiven:
+	case !p.MayFallBack || p.x.AsGiven:
 		return err
 	case err == nil && ofBase != nil && ofHead != nil && *ofBase != *ofHead:
 		p.x.Log("the benchmark harness of the two binaries differs")

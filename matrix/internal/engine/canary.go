@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/experiment"
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
 )
@@ -13,7 +14,7 @@ import (
 // are the same build, but head is slowed down by 20 % on purpose. A check that still passes would miss
 // a real regression too.
 
-// slowHead is called after every trial. If the trial is the reference of its benchmark case, slowHead derives
+// slowHead looks at a trial. If that is the reference of its benchmark case, slowHead derives
 // the slowdown from it, and sets the flags for the later trials of that case.
 func (x *Engine) slowHead(trial session.Done) error {
 	hasCanary := x.Canary != 0
@@ -28,11 +29,11 @@ func (x *Engine) slowHead(trial session.Done) error {
 // isCanaryReference reports whether the slowdown is relative to this trial. The reference is base's trial in
 // the warm-up pair, which is never judged.
 func (x *Engine) isCanaryReference(trial session.Done) bool {
-	if trial.Pair != WarmUpPair || trial.Record.Interrupted {
+	if trial.Pair != experiment.WarmUpPair || trial.Record.Interrupted {
 		return false
 	}
 	reference := x.Arms[0]
-	if x.policy.AsGiven { // base may run a different case
+	if x.AsGiven { // base may run a different case
 		reference = x.Arms.Head()
 	}
 	return trial.Arm.Name == reference.Name

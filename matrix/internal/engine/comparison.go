@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"fmt"
 	"slices"
 
 	"felix/internal/judge/gate"
@@ -9,7 +8,7 @@ import (
 )
 
 // Comparison says what is compared, by which rules and on which schedule. It is the only source of ab.json, and gate.Experiment
-// explains the fields of the same names. It is final once Engine.finalize has returned it.
+// explains the fields of the same names. It is final once Engine.finalize has adopted it.
 type Comparison struct {
 	Kind        string
 	Arms        Arms
@@ -37,22 +36,10 @@ type Comparison struct {
 	Order      []string // the names of Arms and Refused, in the order of the arguments
 }
 
-// onlyScouts reports whether the case gets only verdict.FewestScoutPairs, unless it looks worse.
-func (c *Comparison) onlyScouts(caseIndex int) bool {
-	return c.Arms[0].Grid.Cells[caseIndex].IsOnlyScouted(c.Spec.Scouting)
-}
-
-// changesOfPlan says what has been reduced or left out.
-func (c *Comparison) changesOfPlan() []string {
-	notes := slices.Clone(c.Fitted)
-	for _, refused := range c.RefusedScouts {
-		notes = append(notes, fmt.Sprintf("%s is left out: %s", refused.Name, refused.Why))
-	}
-	return notes
-}
-
 // nameOf returns what the verdict calls the arm.
 func (c *Comparison) nameOf(a *Arm) string { return c.describe("").Sides().Arm(a.Name) }
 
-// MutedSettings is gate.Experiment.MutedSettings, before the first trial.
-func (c *Comparison) MutedSettings() []string { return c.describe("").MutedSettings() }
+// Doubts returns what may mislead the user in the choice of the arms.
+func (c *Comparison) Doubts() []string {
+	return slices.DeleteFunc(append(c.describe("").MutedSettings(), c.Behind), func(text string) bool { return text == "" })
+}

@@ -1,5 +1,5 @@
-// Package engine measures a Comparison in pairs. It knows no flags: a command makes a Draft, and runs it with a Policy. The rules of
-// the verdict are in internal/judge/verdict.
+// Package engine makes the experiment of a Comparison, and has the policy of the gate. It knows no flags: a command makes a Draft. The
+// rules of the verdict are in internal/judge/verdict.
 //
 // The terms used throughout are:
 //

@@ -31,6 +31,7 @@ type Draft struct {
 type Invocation struct {
 	Budget, Timeout   time.Duration // of all trials and of one; 0 for no limit and for the default
 	Calibrate, NoWait bool
+	Verbose           bool     // every pair gets a line
 	AllowUnknown      []string // see session.Session.PrepareBroker
 }
 

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"felix/internal/experiment"
 	"felix/internal/judge/explain"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/stat"
@@ -17,8 +18,6 @@ import (
 	"felix/internal/plan/deployment"
 	"felix/internal/record/store"
 	"felix/internal/session"
-	"felix/internal/session/design"
-	"felix/internal/show/display"
 	"felix/internal/small/phrase"
 	"felix/matrix/internal/cmd"
 )
@@ -35,7 +34,7 @@ func (x *Engine) Explain(v gate.Result) (*explain.Explanation, error) {
 	if err := x.ablate(v); err != nil {
 		return nil, err
 	}
-	explanation, err := gate.Explain(x.Session.Stored, base, head, x.Logf)
+	explanation, err := gate.Explain(x.Experiment.Stored, base, head, x.Logf)
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +47,7 @@ func (x *Engine) Explain(v gate.Result) (*explain.Explanation, error) {
 			return nil, err
 		}
 		// Explain again, now that the session directory holds the profiles.
-		explanation, err = gate.Explain(x.Session.Stored, base, head, x.Logf)
+		explanation, err = gate.Explain(x.Experiment.Stored, base, head, x.Logf)
 		if err != nil {
 			return nil, err
 		}
@@ -73,33 +72,23 @@ func (x *Engine) measureFurther(v gate.Result) error {
 	if regression.Metric == "" || caseIndex < 0 {
 		return nil
 	}
-	counted := x.Design.OpenPair(caseIndex) - 1
-	pairs := min(explainedPairs-counted, int(profilingBudget/max(time.Second, x.Estimate().PairTime(caseIndex))))
+	pairs := min(explainedPairs-x.LatestPair(caseIndex), int(profilingBudget/max(time.Second, x.Experiment.PairTime(caseIndex))))
 	if pairs < 1 {
 		return nil
 	}
-	s := x.newExplainingSession(x.Design.Arms, pairs, gate.FurtherFile, "for the explanation")
-	return x.runExplaining(s, design.Pairs{Only: []int{caseIndex}, InTurns: x.runsInTurns}, pairs, nil,
-		fmt.Sprintf("measuring %s of %s for the explanation", phrase.Count(pairs, "more pair"), x.Arms.briefCaseName(caseIndex)))
+	return measureAside(x.Experiment.Aside(gate.FurtherFile, x.Experiment.Arms), experiment.Paired{Last: pairs - 1, Cases: []int{caseIndex}},
+		fmt.Sprintf("measuring %s of %s for the explanation", phrase.Count(pairs, "more pair"), x.plainNames()[caseIndex]))
 }
 
-// runExplaining completes so many pairs in s, and announces them unless an earlier invocation has measured all. Those among its
-// trials that stale returns are run again. The machine is warm, so pair 0 counts.
-func (x *Engine) runExplaining(s *session.Session, order design.Pairs, pairs int, stale func() []string, announcement string) error {
-	err := s.ReadDone(nil)
-	if err == nil && stale != nil {
-		err = s.ReadDone(stale())
-	}
-	if err != nil {
+// measureAside completes the pairs of an explanation, and announces them unless an earlier invocation has measured all.
+func measureAside(aside *experiment.Experiment, pairs experiment.Paired, announcement string) error {
+	if err := aside.Read(); err != nil {
 		return err
 	}
-	order.Arms, order.Pairs, order.Seed = s.Arms, pairs-1, x.Seed
-	if order.CompletePairs(s.Done) < pairs {
-		x.Log(announcement)
+	if pairs.Rest(aside) > 0 {
+		aside.Say(announcement)
 	}
-	err = s.Run(&order)
-	x.Live.Show("") // clear the status line
-	return s.WithDiskHint(err)
+	return aside.Measure(pairs)
 }
 
 // armsToExplain returns the names of the two arms to contrast: by default the first and the last. With
@@ -147,25 +136,34 @@ func (x *Engine) profileCase(c *explain.Case, base, head string) error {
 	case len(c.MemoryEffects()) > 0:
 		kinds, what, wanted = explain.ProfileKinds(true), "CPU and heap profiles", "*"+cputime.HeapSuffix
 	}
-	pairs, takes := x.Estimate().profiledPairs(caseIndex), x.Estimate().profilingTime(caseIndex)
-	s := x.newExplainingSession(x.profiledArms(caseIndex, base, head, kinds), pairs, store.ProfiledFile, "with "+what)
-	order := design.Pairs{Only: []int{caseIndex}}
-	var stale func() []string
-	if wanted != "" {
-		stale = func() []string { return withoutProfile(s, wanted) }
+	aside := x.Experiment.Aside(store.ProfiledFile, x.profiledArms(caseIndex, base, head, kinds))
+	if err := aside.Read(); err != nil {
+		return err
 	}
-	order.After = func(pair int) bool {
-		lacksProfile := stale != nil && stale() != nil
-		return !lacksProfile && (pair+1 != clearProfiledPairs || !x.namesCause(base, head))
+	aside.Superseded = withoutProfile(aside, wanted)
+	enough := func() bool {
+		clear := aside.Pairs.Latest(aside.Done(), caseIndex)+1 == clearProfiledPairs && x.namesCause(base, head)
+		return clear || withoutProfile(aside, wanted) != nil
 	}
-	return x.runExplaining(s, order, pairs, stale,
-		fmt.Sprintf("taking %s of %s, in about %s", what, x.Arms.briefCaseName(caseIndex), phrase.About(takes)))
+	pairs, each := x.profiledPairs(caseIndex)
+	return measureAside(aside, experiment.Paired{Last: pairs - 1, Cases: []int{caseIndex}, Apart: true, Enough: enough},
+		fmt.Sprintf("taking %s of %s, in about %s", what, x.plainNames()[caseIndex], phrase.About(time.Duration(pairs)*each)))
+}
+
+// profiledPairs returns the number of pairs in which a case is profiled, and estimates the time of each.
+func (x *Engine) profiledPairs(caseIndex int) (pairs int, each time.Duration) {
+	trial := x.Experiment.TimeOf(experiment.Step{{Arm: &x.Arms[0].Arm, Slot: session.Slot{Case: caseIndex}}})
+	if c := &x.Arms[0].Grid.Cells[caseIndex]; !c.Case.MeasuresThroughput() || c.Scout {
+		trial += profiledTime
+	}
+	each = max(time.Second, 2*trial)
+	return min(max(int(profilingBudget/each), minProfiledPairs), maxProfiledPairs), each
 }
 
 // namesCause reports whether the profiles so far show where the change of the first case comes from. More pairs find smaller
 // costs in CPU time, but tell no more about a wait.
 func (x *Engine) namesCause(base, head string) bool {
-	explanation, err := gate.Explain(x.Session.Stored, base, head, func(string, ...any) {})
+	explanation, err := gate.Explain(x.Experiment.Stored, base, head, func(string, ...any) {})
 	if err != nil || len(explanation.Cases) == 0 {
 		return false // the final explanation reports it
 	}
@@ -174,11 +172,11 @@ func (x *Engine) namesCause(base, head string) bool {
 	return c.SiteIsCause() || cause != nil && (cause.Function != "" || cause.Call != "")
 }
 
-// withoutProfile returns the run ids of the valid trials that have left no file that matches the pattern.
-func withoutProfile(s *session.Session, pattern string) (ids []string) {
-	for _, d := range s.Done {
-		if files, _ := fs.Glob(os.DirFS(s.Stored.RunDir(d.Record.RunID)), pattern); d.Record.Valid && files == nil {
-			ids = append(ids, d.Record.RunID)
+// withoutProfile returns the run ids of the valid trials that have left no file that matches the pattern. "" asks for none.
+func withoutProfile(aside *experiment.Experiment, pattern string) (ids []string) {
+	for _, r := range aside.Records() {
+		if files, _ := fs.Glob(os.DirFS(aside.Stored.RunDir(r.RunID)), pattern); pattern != "" && r.Valid && files == nil {
+			ids = append(ids, r.RunID)
 		}
 	}
 	return ids
@@ -225,33 +223,13 @@ func (x *Engine) longerTrialFlags(caseIndex int) []string {
 // medianPublishRate returns the messages per second of the case's valid trials, or NaN if none has a rate.
 func (x *Engine) medianPublishRate(caseIndex int) float64 {
 	var rates []float64
-	for _, trial := range x.Session.Done {
+	for _, trial := range x.Experiment.Done() {
 		rate := trial.Record.Rates.PublishedMsgsPerSec
 		if trial.Case == caseIndex && trial.Record.Valid && rate != nil {
 			rates = append(rates, *rate)
 		}
 	}
 	return stat.Median(rates)
-}
-
-// newExplainingSession returns a session that shares the comparison's directory, but records its trials in a
-// separate file. how tells the user what sets them apart.
-func (x *Engine) newExplainingSession(arms []*session.Arm, pairs int, file, how string) *session.Session {
-	return &session.Session{
-		Stored:        x.Session.Stored,
-		Arms:          arms,
-		File:          file,
-		ResumeCommand: x.Session.ResumeCommand,
-		Stop:          x.Session.Stop,
-		Say:           x.Log,
-		Model:         x.Session.Model,
-		Timeout:       x.Timeout,
-		Cooldown:      x.Cooldown,
-		Started: func(t session.Trial) {
-			bar := display.Bar(float64(t.Pair)/float64(pairs), cmd.ProgressBarWidth)
-			x.Live.Show(fmt.Sprintf("%-11s %s  pair %d of %d, %s   %s", "explain", bar, t.Pair+1, pairs, how, t.Arm.Name))
-		},
-	}
 }
 
 // ablatedPairs is enough, because the question is only whether most of a proved regression is gone.
@@ -318,8 +296,6 @@ func (x *Engine) measureWithout(caseIndex int, ingredient *crowded.Ingredient) e
 		}
 		arms = append(arms, &reduced.Arm)
 	}
-	s := x.newExplainingSession(arms, ablatedPairs, gate.AblationFile(ingredient), "without "+ingredient.Name)
-	order := design.Pairs{InTurns: func(caseIndex int) bool { return session.CanTakeTurns(nil, caseIndex, arms...) }}
-	return x.runExplaining(s, order, ablatedPairs, nil,
+	return measureAside(x.Experiment.Aside(gate.AblationFile(ingredient), arms), experiment.Paired{Last: ablatedPairs - 1},
 		fmt.Sprintf("measuring %s without %s, in %d pairs", arms[0].Grid.Cells[0].Name, ingredient.Name, ablatedPairs))
 }

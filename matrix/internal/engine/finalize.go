@@ -34,18 +34,18 @@ const (
 	whole
 )
 
-// finalize lists the late changes in their order, and returns the comparison that is measured.
-func (x *Engine) finalize(to depth) (Comparison, error) {
+// finalize lists the late changes in their order, and adopts the comparison that is measured.
+func (x *Engine) finalize(to depth) error {
 	p := &preparation{Draft: x.draft, x: x}
-	allMustRun := x.policy.Admit == nil
-	mayFit := allMustRun && !x.policy.AsGiven
+	allMustRun := x.Admit == nil
+	mayFit := allMustRun && !x.AsGiven
 	for _, step := range []struct {
 		applies bool
 		change  func() error
 	}{
 		{to == dry, p.useGivenPrograms},
 		{to == whole, p.build}, // may fall back to gate.BenchHead, and skip commits of a sweep
-		{!allMustRun, func() error { return x.policy.Admit(p.Draft) }},
+		{!allMustRun, func() error { return x.Admit(p.Draft) }},
 		{mayFit, p.fitToPrograms},
 		{allMustRun, p.loadAllPlans},
 		{allMustRun && to == whole, p.tryServers},
@@ -56,10 +56,11 @@ func (x *Engine) finalize(to depth) (Comparison, error) {
 			continue
 		}
 		if err := step.change(); err != nil {
-			return Comparison{}, err
+			return err
 		}
 	}
-	return p.Comparison, nil
+	x.adopt(p.Comparison)
+	return nil
 }
 
 // UnmeasurableError indicates that an arm cannot be measured, for example because its commit does not build.
@@ -94,7 +95,7 @@ func (p *preparation) build() (err error) {
 	if err = p.provide(); err != nil && !session.DiskFull(err) { // a full disk is not the commit's fault
 		return UnmeasurableError{err}
 	}
-	return p.x.Session.WithDiskHint(err)
+	return err
 }
 
 // eachArm calls prepare for each arm. In a sweep it takes the ends first, and goes on without any other commit for which prepare fails.
@@ -114,9 +115,9 @@ func (p *preparation) eachArm(prepare func(*Arm) error) error {
 		default:
 			why := strings.TrimPrefix(secret.Hide(err.Error()), a.Name+": ")
 			p.Range.Skip(a.Name, why)
-			p.x.sayAndNote("skipped " + a.Name + ": " + why)
+			p.x.Experiment.Note("skipped " + a.Name + ": " + why)
 			p.Arms = p.Arms.Without(a)
-			p.x.Session.Arms = p.Arms.OfSession()
+			p.x.Experiment.Arms = p.Arms.OfSession()
 		}
 	}
 	return nil
@@ -144,9 +145,9 @@ func (x *Engine) checkServers(arms Arms) error {
 		if slices.ContainsFunc(arms[:i], a.sameServer) {
 			continue
 		}
-		check := x.Session.CheckServer
-		if i > 0 && !x.Resumed && a.Target.Serve != "" && a.Target.Serve == arms[0].Target.Serve {
-			check = x.Session.RecordCheck // the command works for the first arm, so a failure is a fault of this one
+		check := x.Experiment.CheckServer
+		if i > 0 && !x.Experiment.Resumed && a.Target.Serve != "" && a.Target.Serve == arms[0].Target.Serve {
+			check = x.Experiment.RecordCheck // the command works for the first arm, so a failure is a fault of this one
 		}
 		if first := &a.Grid.Cells[0]; first.Cost || canSpareStreams(first) {
 			check = func(*session.Arm) error { return x.checkReduced(a) }
@@ -164,12 +165,12 @@ func (x *Engine) checkReduced(a *Arm) error {
 	if err != nil {
 		return err
 	}
-	return x.Session.CheckServer(&bare.Arm)
+	return x.Experiment.CheckServer(&bare.Arm)
 }
 
 // LoadPlans asks the arm's binaries for the effective settings of each case, and stores the answers in
 // a.Plans. This catches unknown settings before the first trial.
-func (x *Engine) LoadPlans(a *Arm) error { return x.askForPlans(a, x.sayAndNote) }
+func (x *Engine) LoadPlans(a *Arm) error { return x.askForPlans(a, x.Experiment.Note) }
 
 func (x *Engine) askForPlans(a *Arm, say func(string)) error {
 	fullArm := a.Arm // work on a copy with the full grid, because a.Grid may omit the broker settings
@@ -178,7 +179,7 @@ func (x *Engine) askForPlans(a *Arm, say func(string)) error {
 		return fmt.Errorf("%s: %w", a.Name, cmd.GridUsageError(err))
 	}
 	if a.Broker != nil {
-		if err := x.Session.PrepareBroker(x.Stops.Soft, &fullArm, x.AllowUnknown, say); err != nil {
+		if err := x.Experiment.PrepareBroker(x.Stops.Soft, &fullArm, x.draft.AllowUnknown, say); err != nil {
 			return fmt.Errorf("%s: %w", a.Name, err)
 		}
 	}

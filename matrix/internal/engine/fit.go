@@ -96,16 +96,24 @@ func (p *preparation) fitToBase() error {
 			}
 		}
 	}
-	p.x.fittingTook = time.Since(began)
-	for _, note := range p.changesOfPlan() {
-		p.x.sayAndNote(note)
-	}
+	p.x.Experiment.Spend(time.Since(began)) // unlike building, fitting counts against --budget
+	p.x.noteChangesOfPlan()
 	if len(p.Fitted) > planned {
 		if err := p.loadAllPlans(); err != nil {
 			return err
 		}
 	}
 	return p.CountTests() // the keys may have changed
+}
+
+// noteChangesOfPlan tells the user what has been reduced or left out.
+func (x *Engine) noteChangesOfPlan() {
+	for _, note := range x.draft.Fitted {
+		x.Experiment.Note(note)
+	}
+	for _, refused := range x.draft.RefusedScouts {
+		x.Experiment.Note(fmt.Sprintf("%s is left out: %s", refused.Name, refused.Why))
+	}
 }
 
 // tryPlanning finds what the latencydemo of an arm refuses, for its age or for the target.
@@ -125,10 +133,10 @@ func (p *preparation) tryOnBase(caseIndex int, r reduction) (obstacle, error) {
 		return obstacle{}, err
 	}
 	// Base must keep up with a fixed rate while it shares the CPUs.
-	twin := base.Grid.Cells[0].Cost && session.CanTakeTurns(nil, caseIndex, p.x.Session.Arms...)
+	twin := base.Grid.Cells[0].Cost && session.CanTakeTurns(nil, caseIndex, p.x.Experiment.Arms...)
 	var f finding.Finding
 	for range 2 {
-		if f, err = p.x.Session.Rehearse(&base.Arm, twin); err != nil || !f.Found() || f.Blame == finding.BlameMachine {
+		if f, err = p.x.Experiment.Rehearse(&base.Arm, twin); err != nil || !f.Found() || f.Blame == finding.BlameMachine {
 			return obstacle{}, err
 		}
 	}

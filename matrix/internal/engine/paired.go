@@ -1,12 +1,14 @@
 package engine
 
 import (
-	"fmt"
-	"io"
+	"errors"
+	"math"
 	"slices"
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/experiment"
+	"felix/internal/judge/gate"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
@@ -15,136 +17,101 @@ import (
 
 // This file has what the policies share in which the arms are builds or settings, and every one of them must run.
 
-// Guided returns the policy of a command that prints its own plan and progress. stop reports whether to end after the given pair.
-func (x *Engine) Guided(stop func(pair int) bool) Policy {
-	x.watch(func() time.Duration { return x.timeUpTo(x.Pairs) }, func(string) {}, func(pair int) bool { return !stop(pair) })
-	p := x.Paired(func(io.Writer) {})
-	p.AsGiven = true
-	return p
+// Until returns the policy that gives every case up to x.Pairs pairs. stop reports whether to end after the given pair. The cases
+// stay as they are given.
+func (x *Engine) Until(stop func(pair int) bool) experiment.Policy {
+	x.AsGiven = true
+	return until{x, stop}
 }
 
-// Paired returns a policy that runs x.Design until its callbacks end it.
-func (x *Engine) Paired(writePlan func(io.Writer)) Policy {
-	return Policy{
-		WritePlan: writePlan,
-		Reopen:    func() error { return x.reopenPairs(func() bool { return false }) },
-		Design:    func() session.Design { return x.Design },
-	}
+type until struct {
+	x    *Engine
+	stop func(pair int) bool
 }
 
-// watch follows the pairs. left estimates the rest of the session, and say gets the line of each pair. goOn is called when a case
-// has completed a pair that counts, and reports whether more are needed.
-func (x *Engine) watch(left func() time.Duration, say func(string), goOn func(pair int) bool) {
-	x.Session.Started = func(t session.Trial) {
-		if t.Arm.Grid.Cells[t.Case].Long && t.Arm.Name == x.Design.Order(t.Case, t.Pair)[0] { // or a log would be silent for minutes
-			say(x.pairHeading(t.Case, t.Pair) + "takes about " + phrase.About(x.Estimate().PairTime(t.Case)) +
-				", and shows stalls, rss-growth and p50-growth in a minute")
-		}
-		x.ShowTrial(t, left())
+func (u until) Decide(e *experiment.Experiment) (experiment.Decision, error) {
+	judgeable, err := u.x.checkPairs()
+	if err != nil || judgeable && u.stop(u.x.latestPair()) {
+		return experiment.Decision{}, err
 	}
-	x.Session.Ended = func(trial session.Done) { x.TrialEnded(trial, say) }
-	x.Design.Before = x.checkBudget
-	warm := false // every case has had its first pair
-	x.Design.After = func(pair int) bool {
-		if x.Design.CompleteRounds() == 0 { // a verdict knows only of the cases that have trials
-			return true
-		}
-		if !warm {
-			warm = true
-			x.Session.FailOn(x.checkMetrics()) // ends the session if there is an error
-		}
-		return pair == WarmUpPair || goOn(pair)
-	}
+	return u.x.NextPairs(nil, u.x.Pairs), nil
 }
 
-// timeUpTo estimates how long it takes until every case has had so many pairs.
-func (x *Engine) timeUpTo(pairs int) (left time.Duration) {
+func (u until) Rest(*experiment.Experiment) time.Duration { return u.x.timeUpTo(u.x.Pairs) }
+
+// checkPairs looks at the pairs so far. They are judgeable once every case has trials, because a verdict knows only of those that
+// have, and some count.
+func (x *Engine) checkPairs() (judgeable bool, err error) {
+	e := x.Experiment
+	for _, trial := range e.Done() {
+		if err := x.slowHead(trial); err != nil {
+			return false, errors.Join(err, x.supersedePair(trial)) // so that --resume tries again
+		}
+	}
+	if !e.Pairs.AllBegun(e.Done()) {
+		return false, nil
+	}
+	return x.latestPair() > experiment.WarmUpPair, x.checkMetrics()
+}
+
+// supersedePair makes the pair of a trial no longer count.
+func (x *Engine) supersedePair(of session.Done) error {
+	pair := slices.DeleteFunc(slices.Clone(x.Experiment.Done()), func(d session.Done) bool { return d.Slot != of.Slot })
+	return x.Supersede(phrase.Each(pair, func(d session.Done) string { return d.Record.RunID })...)
+}
+
+// latestPair returns the highest number of a complete pair.
+func (x *Engine) latestPair() (latest int) {
 	for caseIndex := range x.Arms[0].Grid.Cells {
+		latest = max(latest, x.LatestPair(caseIndex))
+	}
+	return latest
+}
+
+// LatestPair returns the number of the last pair that a case has completed.
+func (x *Engine) LatestPair(caseIndex int) int {
+	return x.Experiment.Pairs.Latest(x.Experiment.Done(), caseIndex)
+}
+
+// NextPairs is experiment.Experiment.NextPairs for a comparison that may have a canary.
+func (x *Engine) NextPairs(chosen []int, last int) experiment.Decision {
+	d := x.Experiment.NextPairs(chosen, last)
+	if len(d.Next) > 0 && x.Canary > 0 && x.Arms.Head().Flags[d.Next[0][0].Case] == nil { // its size comes from a trial that runs alone
+		d.KeepApart()
+	}
+	return d
+}
+
+// timeUpTo estimates how long it takes until every case has had so many pairs, and every scout its fewest.
+func (x *Engine) timeUpTo(pairs int) (left time.Duration) {
+	for caseIndex, c := range x.Arms[0].Grid.Cells {
 		last := pairs
-		if x.onlyScouts(caseIndex) {
-			last = verdict.FewestScoutPairs(&x.Arms[0].Grid.Cells[caseIndex].Case)
+		if x.Experiment.Pairs.OnlyScouts(caseIndex) {
+			last = verdict.FewestScoutPairs(&c.Case)
 		}
-		left += time.Duration(max(0, last+1-x.Design.OpenPair(caseIndex))) * x.Estimate().PairTime(caseIndex)
+		left += x.Experiment.TimeUpTo(caseIndex, last)
 	}
 	return left
 }
 
-// reopenPairs loads the trials so far. If isDecided says that they suffice, the servers need not be there.
-func (x *Engine) reopenPairs(isDecided func() bool) error {
-	if err := x.Session.Resume(x.Description.Superseded); err != nil {
-		return err
+// Forecast says what --within is likely to take: once the pairs tell something of their noise, and again whenever they have doubled.
+// more and left are what the open cases are expected to need together.
+func (x *Engine) Forecast(pair, openCases, more int, unit string, left time.Duration) {
+	each := float64(more) / float64(max(1, openCases))
+	least, most, known := gate.Forecast(pair/x.BlockPairs(), pair, each)
+	done := x.Experiment.Done()
+	if ranNow := done[len(done)-1].Took > 0; !ranNow || !known || pair < 2*x.forecastAt {
+		return
 	}
-	if err := x.Arms.Each(x.LoadPlans); err != nil {
-		return err
-	}
-	if complete := x.Design.CompletePairs(x.Session.Done) == len(x.Arms.Head().Grid.Cells)*(x.Pairs+1-x.FirstPair); !complete && !isDecided() {
-		if err := x.Session.CheckSameCommit(); err != nil {
-			return err
-		}
-		if err := x.checkServers(x.Arms); err != nil {
-			return err
-		}
-	}
-	x.policy.WritePlan(x.Stderr)
-	if err := x.SupersedeIncompletePairs(); err != nil {
-		return err
-	}
-	// The slowdown that --canary applies to head is not saved. Recompute it from the first pair.
-	for _, trial := range x.Session.Done {
-		if err := x.slowHead(trial); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// SupersedeIncompletePairs makes interrupted pairs run again in full. The trials of a pair must run back to
-// back. The old trials stay on disk, but no longer count.
-func (x *Engine) SupersedeIncompletePairs() error {
-	incomplete := x.Design.OfIncompletePairs(x.Session.Done)
-	if len(incomplete) == 0 {
-		return nil
-	}
-	for _, trial := range incomplete {
-		x.Description.Superseded = append(x.Description.Superseded, trial.Record.RunID)
-		caseName := trial.Arm.Grid.Cells[trial.Case].Name
-		x.Logf("pair %d of %s was interrupted and is run again: trial %s of %s no longer counts",
-			trial.Pair, caseName, trial.Record.RunID, trial.Arm.Name)
-	}
-	x.Session.Done = slices.DeleteFunc(x.Session.Done, func(trial session.Done) bool {
-		return slices.Contains(x.Description.Superseded, trial.Record.RunID)
-	})
-	return x.Description.Write(x.Dir())
-}
-
-// HasTimeFor reports whether one more unit fits into the budget, which is 0 for none. If not, it records why the session ends.
-func (x *Engine) HasTimeFor(unit string, cost, budget time.Duration) bool {
-	if x.fitsBudget(cost, budget) {
-		return true
-	}
-	x.sayAndNote(fmt.Sprintf("budget %v: stopping, because %s are used and one more %s takes about %s",
-		budget, phrase.About(time.Since(x.Began)), unit, phrase.About(cost)))
-	return false
-}
-
-func (x *Engine) fitsBudget(cost, budget time.Duration) bool {
-	return budget == 0 || time.Since(x.Began)+cost <= budget
-}
-
-// checkBudget is called before each pair, and reports whether --budget leaves time for it.
-func (x *Engine) checkBudget(caseIndex, _ int) (more bool) {
-	unit := "pair"
-	if x.onlyScouts(caseIndex) {
-		return x.HasTimeFor(unit, x.Estimate().PairTime(caseIndex), x.Budget)
-	}
-	if x.BlockPairs() > 1 {
-		unit = "server process"
-	}
-	return x.HasTimeFor(unit, x.Estimate().PairTime(caseIndex)*time.Duration(x.BlockPairs()), x.Budget)
+	x.forecastAt = pair
+	inAll := func(pairs float64) int { return int(math.Round(pairs)) * openCases }
+	timeOf := func(pairs float64) time.Duration { return time.Duration(float64(left) * pairs / each) }
+	x.Logf("by the noise so far, a result within %s takes %d to %s, or %s to %s",
+		x.Within, inAll(least), phrase.Count(inAll(most), "more "+unit), phrase.About(timeOf(least)), phrase.About(timeOf(most)))
 }
 
 // checkMetrics returns an error if a benchmark case does not produce a metric that the verdict requires.
-// It is called after the first pair, so that no time is wasted on pairs that could never be judged.
+// It is called from the first pair on, so that no time is wasted on pairs that could never be judged.
 func (x *Engine) checkMetrics() error {
 	const hint = "send more messages in a trial (a percentile needs 10 samples beyond it), " +
 		"or change metrics or allow_missing in the gate's file"
@@ -175,7 +142,7 @@ func (x *Engine) lacksMetric(caseIndex int, metric runrecord.Metric, excused fun
 		return false
 	}
 	anyValid := false
-	for _, trial := range x.Session.Done {
+	for _, trial := range x.Experiment.Done() {
 		if trial.Case != caseIndex || !trial.Record.Valid {
 			continue
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/experiment"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
@@ -25,9 +26,6 @@ type Schedule struct {
 	Cooldown, Sentinel time.Duration
 	CoolAlone          bool
 }
-
-// WarmUpPair is the number of the first pair. It only warms up, and is never judged. See needsWarmUpPair.
-const WarmUpPair = 0
 
 // BlockPairs returns the number of pairs for which the servers stay up.
 func (s *Schedule) BlockPairs() int { return max(1, s.KeepServer) }
@@ -82,7 +80,7 @@ func (d *Draft) FitPairs() error {
 		d.Spec.Early = max(d.Spec.Early, pairsOfTwoSystems)
 	}
 	if !d.needsWarmUpPair() {
-		d.FirstPair = WarmUpPair + 1
+		d.FirstPair = experiment.WarmUpPair + 1
 	}
 	err := d.checkPairs()
 	const tooFewPairs = "for which --looks has too few pairs" // which may have been chosen for fewer cases
@@ -179,9 +177,4 @@ func (c *Comparison) FewestPairs() int {
 		return c.Spec.FirstStop()
 	}
 	return c.FirstStop() * c.BlockPairs()
-}
-
-// GiveNextPairsTo runs only these cases from now on. A fault is followed up even beyond x.Pairs.
-func (x *Engine) GiveNextPairsTo(cases ...int) {
-	x.Design.Only, x.Design.Pairs = cases, store.MaxTrials
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
+	"felix/internal/experiment/ratesearch"
 	"felix/internal/judge/absolute"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/stat"
@@ -17,7 +18,6 @@ import (
 	"felix/internal/plan/omb"
 	"felix/internal/plan/workload"
 	"felix/internal/record/store"
-	"felix/internal/session/design"
 	"felix/internal/small/phrase"
 	"felix/matrix/internal/ab"
 	"felix/matrix/internal/cmd"
@@ -118,11 +118,11 @@ var loadFlags = []string{"rate", "ramp", "load", "inflight", "burst", "tenants",
 func (o *options) chooseMeasure() error {
 	fileAsks := o.Reading != nil && o.Reading.Search
 	if fileAsks && len(o.limits) == 0 {
-		if err := o.limits.Set(design.WorkloadObjective); err != nil {
+		if err := o.limits.Set(ratesearch.WorkloadObjective); err != nil {
 			return err
 		}
 	}
-	searchable := func(l absolute.Limit) bool { _, ok := design.ObjectiveOf(l); return ok }
+	searchable := func(l absolute.Limit) bool { _, ok := ratesearch.ObjectiveOf(l); return ok }
 	o.byCapacity = fileAsks || slices.ContainsFunc(o.limits, searchable) && !slices.ContainsFunc(loadFlags, o.Flags.Changed)
 	switch {
 	case !o.byCapacity:
@@ -138,7 +138,7 @@ func (o *options) chooseMeasure() error {
 	if no := workload.Refuses(&o.Case, workload.UseSearch); no != nil {
 		return cli.Usagef(no.Hint, "%s", no.Text)
 	}
-	objective, _ := design.ObjectiveOf(o.limits[0])
+	objective, _ := ratesearch.ObjectiveOf(o.limits[0])
 	first, _ := objective.Rates(&o.Case)
 	// --overload keeps a trial valid when its rate is too high.
 	return cmp.Or(o.Flags.Set("rate", strconv.FormatFloat(first, 'f', -1, 64)), o.Flags.Set("overload", "true"))

@@ -3,59 +3,45 @@ package ranking
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
 	"felix/internal/cli/caseflags"
+	"felix/internal/experiment/watch"
 	"felix/internal/judge/rank"
 	"felix/internal/plan/casekey"
-	"felix/internal/show/display"
-	"felix/internal/small/phrase"
 	"felix/matrix/internal/engine"
 )
 
-// writePlan prints what a ranking will measure, and how long that will take.
-func (r *ranking) writePlan(w io.Writer) {
-	line := func(label, format string, args ...any) {
-		const margin = "           "
-		text := fmt.Sprintf("%-10s %s", label, fmt.Sprintf(format, args...))
-		fmt.Fprintln(w, strings.Join(display.Wrap(text, display.Columns, margin), "\n"))
-	}
+// writePlan prints what a ranking will measure.
+func (r *ranking) writePlan(w watch.Plan) {
 	servers := r.x.Arms
-	if !r.x.Resumed {
+	if !r.x.Experiment.Resumed {
 		servers = slices.Concat(servers, r.x.Refused)
 	}
 	for _, a := range servers {
-		if r.opts.DryRun {
-			a.Target.WriteReading(w)
-		}
-		line("server", "%s: %s", a.Name, origin(a))
+		a.Target.WriteReading(w)
+		w.Line("server", "%s: %s", a.Name, origin(a))
 	}
 	caseflags.WriteReading(w, r.opts.Flags, r.opts.Reading)
-	line("case", "%s", r.caseText())
-	if len(r.x.Session.Done) > 0 {
-		line("recorded", "%s already", phrase.Count(len(r.x.Session.Done), "trial"))
-	}
+	w.Line("case", "%s", r.caseText())
 	if r.x.ByCapacity {
-		line("ranks by", "the highest rate with %s, searched in rounds of one trial of each server", r.x.Spec.Limits[0].Text)
-		line("duration", "up to %s (--budget)", phrase.About(r.searchBudget()))
+		w.Line("ranks by", "the highest rate with %s, searched in rounds of one trial of each server", r.x.Spec.Limits[0].Text)
 		return
 	}
 	for _, l := range r.x.Spec.Limits {
-		line("limit", "%s", l.Text)
+		w.Line("limit", "%s", l.Text)
 	}
 	first := r.x.FirstStop()
-	line("rounds", "%d with one trial of each server, after one that is discarded; seed %d", first, r.x.Seed)
-	line("duration", "about %s", phrase.About(r.timeFor(first)))
+	w.Line("rounds", "%d with one trial of each server, after one that is discarded; seed %d", first, r.x.Seed)
 	if r.x.Within > 0 {
-		line("then", "until each ratio to the best is known within %s, up to round %d", r.x.Within, r.x.Pairs)
+		w.Line("then", "until each ratio to the best is known within %s, up to round %d", r.x.Within, r.x.Pairs)
 	} else if first < r.x.Pairs {
 		sure := ""
-		if rounds := rank.SureRounds(len(r.x.Arms)); r.x.Budget == 0 && rounds > first {
+		if rounds := rank.SureRounds(len(r.x.Arms)); r.x.Experiment.Budget == 0 && rounds > first {
 			sure = fmt.Sprintf("up to round %d, and ", rounds)
 		}
-		line("then", "while ranks are open, %sup to %d within %v (--budget)", sure, r.x.Pairs, cmp.Or(r.x.Budget, usualBudget))
+		w.Line("then", "while ranks are open, %sup to %d within %v (--budget)", sure, r.x.Pairs, cmp.Or(r.x.Experiment.Budget, usualBudget))
 	}
 }
 
@@ -81,7 +67,7 @@ func origin(a *engine.Arm) string {
 func (r *ranking) caseText() string {
 	planned := &r.x.Arms[0].FullGrid.Cells[0]
 	hidden := []string{"system", "topology"}
-	if r.x.Resumed { // the grids of searches have grown apart since
+	if r.x.Experiment.Resumed { // the grids of searches have grown apart since
 		hidden = append(hidden, r.x.Description.ArmFactors...)
 	} else {
 		hidden = append(hidden, r.x.Arms.ArmFactors()...)

@@ -8,13 +8,13 @@ import (
 	"slices"
 
 	"felix/internal/cli"
+	"felix/internal/experiment"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/rank"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
-	"felix/internal/session/design"
 	"felix/internal/small/phrase"
 	"felix/matrix/internal/cmd"
 	"felix/matrix/internal/engine"
@@ -24,8 +24,7 @@ import (
 type ranking struct {
 	x        *engine.Engine
 	opts     *options
-	searches *design.Searches  // takes the place of x.Design in a ranking by capacity
-	results  map[string]string // of the trials of the current round, by server
+	searches *experiment.Searches // in a ranking by capacity
 }
 
 // Command runs matrix rank and returns the exit code.
@@ -38,13 +37,14 @@ func Command(c *cmd.Console, args []string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	r := &ranking{x: engine.New(c, d, secretArgs(d.Arms)), opts: o, results: map[string]string{}}
-	if !r.x.Resumed {
+	r := &ranking{x: engine.New(c, d, secretArgs(d.Arms)), opts: o}
+	r.completePlan()
+	if !r.x.Experiment.Resumed {
 		if err := r.checkNewRanking(); err != nil {
 			return 0, err
 		}
 	}
-	return o.Run(r.x, r.policy(), r.report)
+	return o.Run(r.x, r, r.writePlan, r.report)
 }
 
 // checkNewRanking rejects a limit that does not fit the case, and a directory that holds a session.
@@ -59,9 +59,6 @@ func (r *ranking) checkNewRanking() error {
 	for _, warning := range r.opts.limits.Shortages(cases...) {
 		r.x.Logf("warning: %s", warning)
 	}
-	if first := r.x.FirstStop(); !r.x.ByCapacity && r.x.Budget > 0 && r.timeFor(first) > r.x.Budget {
-		r.x.Logf("budget %v may be too short: %d rounds take about %s", r.x.Budget, first, phrase.About(r.timeFor(first)))
-	}
 	return r.opts.CheckDir()
 }
 
@@ -71,32 +68,24 @@ func startsSlowly(c *workload.Case) bool {
 	return c.System.Traits().StartTimeout > 0 && session.CanKeepServer(c)
 }
 
-func (r *ranking) policy() engine.Policy {
-	r.x.Session.Say, r.x.Session.Started, r.x.Session.Ended, r.x.Session.RecordGone = r.sayWrapped, r.showStatus, r.noteTrial, true
-	r.x.Design.Before, r.x.Design.After = func(_, round int) bool { return r.fitsBudget(round) }, r.roundEnded
+// completePlan adds what sets a ranking apart from other comparisons.
+func (r *ranking) completePlan() {
+	e := r.x.Experiment
+	r.x.Admit, e.RecordGone, e.Continue = r.admit, true, nil
+	e.Reload = func() error { return r.remaining().Each(r.planServer) } // a search needs the plan to read its records
+	e.Say, r.x.Screen.Say, r.x.Screen.Unit = r.sayWrapped, r.sayWrapped, "round"
+	r.x.Screen.Name = func(t session.Trial) string { return phrase.Either(r.x.ByCapacity, t.GridCase().Name, "the case") }
 	for _, a := range r.x.Arms {
 		if c := &a.Grid.Cells[0].Case; startsSlowly(c) {
-			r.x.Session.OneServer = true
-			if !slices.Contains(r.x.Session.Stored.KeptSystems, c.System) {
-				r.x.Session.Stored.KeptSystems = append(r.x.Session.Stored.KeptSystems, c.System)
+			e.OneServer = true
+			if !slices.Contains(e.Stored.KeptSystems, c.System) {
+				e.Stored.KeptSystems = append(e.Stored.KeptSystems, c.System)
 			}
 		}
 	}
-	if r.x.ByCapacity {
+	if r.scheduleRemaining(); r.x.ByCapacity {
 		r.prepareSearches()
 	}
-	r.scheduleRemaining()
-	return engine.Policy{WritePlan: r.writePlan, Reopen: r.reopen, Design: r.design, Admit: r.admit}
-}
-
-func (r *ranking) design() session.Design {
-	switch {
-	case len(r.remaining()) == 0:
-		return nil
-	case r.searches != nil:
-		return r.searches
-	}
-	return r.x.Design
 }
 
 // remaining returns the servers that have not been dropped.
@@ -105,10 +94,20 @@ func (r *ranking) remaining() engine.Arms {
 }
 
 // scheduleRemaining takes the dropped servers out of the rounds.
-func (r *ranking) scheduleRemaining() { r.x.Design.Arms = r.remaining().OfSession() }
+func (r *ranking) scheduleRemaining() {
+	if pairs := r.x.Experiment.Pairs; pairs != nil {
+		pairs.Arms = r.remaining().OfSession()
+	}
+}
 
 // report prints the ranking and returns the exit code.
 func (r *ranking) report() (int, error) {
+	if err := r.storeCapacities(); err != nil {
+		return 0, err
+	}
+	if r.x.Experiment.OutOfTime {
+		r.x.Log(r.x.Experiment.ResumeHint())
+	}
 	result := r.current()
 	if err := cmd.WriteJSON(r.x.Dir(), gate.VerdictFile, result); err != nil {
 		return 0, err
@@ -127,10 +126,10 @@ func (r *ranking) current() *rank.Ranking { return rank.Of(r.x.Description, r.x.
 func (r *ranking) admit(d *engine.Draft) error {
 	hint := ""
 	for _, a := range d.Arms {
-		a.OneProcess = a.Target.Running() || r.x.Session.KeepsServer(&a.Grid.Cells[0].Case)
+		a.OneProcess = a.Target.Running() || r.x.Experiment.KeepsServer(&a.Grid.Cells[0].Case)
 		err := r.planServer(a)
 		if err == nil && !r.opts.DryRun {
-			err = r.x.Session.CheckServer(&a.Arm)
+			err = r.x.Experiment.CheckServer(&a.Arm)
 		}
 		refusal, isRefusal := errors.AsType[*cli.UsageError](err)
 		switch {
@@ -165,21 +164,4 @@ func reasonOf(err error) string {
 // stored returns the entry of the server in ab.json.
 func (r *ranking) stored(a *engine.Arm) *gate.Arm {
 	return &r.x.Description.Arms[slices.Index(r.x.Description.ArmNames(), a.Name)]
-}
-
-func (r *ranking) reopen() error {
-	if err := r.remaining().Each(r.planServer); err != nil { // first, because a search needs the plan to read its records
-		return err
-	}
-	if err := r.x.Session.Resume(r.x.Description.Superseded); err != nil {
-		return err
-	}
-	r.writePlan(r.x.Stderr)
-	if r.searches != nil {
-		return r.storeCapacities() // the session may have ended between a record and its result
-	}
-	if len(r.remaining()) == 0 {
-		return nil
-	}
-	return r.x.SupersedeIncompletePairs()
 }

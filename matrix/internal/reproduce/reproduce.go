@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/experiment"
 	"felix/internal/judge/claim"
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/pairing"
@@ -41,7 +42,8 @@ import (
 type reproduction struct {
 	claimed    *claim.Claim   // the published figure
 	experiment *engine.Engine // measures the pairs; set by prepare
-	demands    []string       // what the user must allow; see claim.Claim.Demands
+	policy     experiment.Policy
+	demands    []string // what the user must allow; see claim.Claim.Demands
 
 	measured *claim.Claim     // the figure measured on this machine; nil until there are enough pairs
 	answer   contrast.Finding // of measured against claimed
@@ -101,9 +103,9 @@ func (r *reproduction) prepare(c *cmd.Console, o *ab.Options) (obstacle string, 
 		return "", err
 	}
 	x := o.NewEngine(c, d)
-	r.experiment = x
+	r.experiment, r.policy = x, x.Until(r.judge)
 	fmt.Fprintf(c.Stderr, "build      %s\npairs      %d to %d: at most %s\n",
-		head, stat.FewestPairs, x.Pairs, phrase.About(x.Estimate().TimeFor(x.Pairs)))
+		head, stat.FewestPairs, x.Pairs, phrase.About(r.policy.Rest(x.Experiment)))
 	return "", session.CheckVacant(o.SessionDir)
 }
 
@@ -124,7 +126,7 @@ func (r *reproduction) machineObstacle() string {
 // measure runs pairs until judge stops the experiment. On success, r.measured or r.obstacle is set.
 func (r *reproduction) measure() error {
 	x := r.experiment
-	release, err := x.Open(x.Guided(r.judge))
+	release, err := x.Open()
 	// A side is unmeasurable if, for example, its build does not support a setting.
 	if _, unmeasurable := errors.AsType[engine.UnmeasurableError](err); unmeasurable {
 		r.obstacle = textWithHint(err)
@@ -135,7 +137,7 @@ func (r *reproduction) measure() error {
 	}
 	defer release()
 	fmt.Fprintf(x.Stderr, "session    %s\n", x.Dir())
-	if err := x.Measure(); err != nil {
+	if err := x.Experiment.Measure(r.policy); err != nil {
 		return err
 	}
 	if r.measured == nil && x.Stops.Soft.Err() != nil {
@@ -169,11 +171,7 @@ func (r *reproduction) judge(pairs int) (stop bool) {
 		return true
 	}
 	r.answer = r.claimed.Judge(measured)
-	if r.answer == contrast.Unclear {
-		x.Logf("%d pairs: %s, not decided yet", pairs, measured.Figure())
-		return false
-	}
-	return true
+	return r.answer != contrast.Unclear
 }
 
 func hasValidTrial(records []*runrecord.Record) bool {

@@ -46,8 +46,8 @@ func (r *runner) searchCapacities(v *absolute.RunVerdict) {
 	text := "\n" + capacityHeading + "\n"
 	for _, system := range slices.Compact(systems) {
 		found, err := r.capacityOf(system)
-		if r.stopRequested() {
-			r.Log(r.session.ResumeHint() + " --capacity")
+		if r.x.Interrupted() {
+			r.Log(r.x.ResumeHint() + " --capacity")
 			return
 		}
 		if err != nil {
@@ -65,14 +65,14 @@ func (r *runner) searchCapacities(v *absolute.RunVerdict) {
 
 // capacityOf returns the capacity of a system. It does not repeat a search that has ended.
 func (r *runner) capacityOf(system string) (*store.Capacity, error) {
-	search := &store.Session{Dir: filepath.Join(r.session.Stored.Dir, store.CapacityDir, system)}
+	search := &store.Session{Dir: filepath.Join(r.x.Stored.Dir, store.CapacityDir, system)}
 	if found, err := store.ReadCapacity(search); found != nil || err != nil {
 		return found, err
 	}
 	if err := os.RemoveAll(search.Dir); err != nil { // of a search that was interrupted
 		return nil, err
 	}
-	cmd := exec.CommandContext(r.session.Stop.Soft, r.session.Arms[0].Binary, "capacity", "--system", system,
+	cmd := exec.CommandContext(r.x.Stop.Soft, r.x.Arms[0].Binary, "capacity", "--system", system,
 		"--slo", capacitySLO, "--budget", capacityBudget, "--session-dir", search.Dir)
 	cmd.Stderr = r.Stderr
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // so that it stops its server

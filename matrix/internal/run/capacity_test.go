@@ -52,7 +52,7 @@ func TestSearchCapacities(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.session.Stop.Soft, r.session.Arms[0].Binary = t.Context(), "s/latencydemo"
+	r.x.Stop.Soft, r.x.Arms[0].Binary = t.Context(), "s/latencydemo"
 	r.searchCapacities(&absolute.RunVerdict{})
 	const want = `
 Highest rate at which 99 % of the messages arrive within 5 ms

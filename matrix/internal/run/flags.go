@@ -42,7 +42,7 @@ type runOptions struct {
 
 	// What follows the table.
 	explain  bool // answer the grid's questions
-	verbose  bool // print the details of an investigation
+	verbose  bool // print every trial, and the details of an investigation
 	capacity bool // search the capacity of each system
 	limits   absolute.Limits
 
@@ -79,7 +79,7 @@ func newRunFlags(o *runOptions) *pflag.FlagSet {
 	f.BoolVar(&o.explain, "explain", false, "at the end, answer the questions that the grid asks")
 	f.BoolVar(&o.capacity, "capacity", false, "at the end, search each system's highest rate with "+capacitySLO)
 	f.Var(&o.limits, "limit", "exit with 3 unless this holds, as 'p99 < 5ms'; repeatable")
-	f.BoolVarP(&o.verbose, "verbose", "v", false, "print all details of an investigation")
+	f.BoolVarP(&o.verbose, "verbose", "v", false, "print every trial, and all details of an investigation")
 	o.DefineNoReport(f)
 	f.Var(resumeFlag{o}, "resume", "continue a session; recorded trials are not run again")
 	f.Lookup("resume").NoOptDefVal = "true"

@@ -5,7 +5,6 @@ import (
 
 	"felix/internal/judge/absolute"
 	"felix/internal/record/runrecord"
-	"felix/internal/session"
 	"felix/internal/show/display"
 	"felix/internal/show/runkind"
 )
@@ -24,11 +23,11 @@ func (r *runner) checkLimits() error {
 
 // judge judges every attempt of the session, also those before it was resumed, and prints what the table does not say.
 func (r *runner) judge(incomplete bool) *absolute.RunVerdict {
-	attempts := session.RecordsOf(r.session.Done)
+	attempts := r.x.Records()
 	run := absolute.OfAttempts(attempts)
 	run.Incomplete = incomplete
 	if len(r.grid.Cells) > 1 {
-		run.Names = r.session.Stored.Grid.Names()
+		run.Names = r.x.Stored.Grid.Names()
 	}
 	return r.judgeRun(run)
 }

@@ -1,17 +1,17 @@
 package run
 
 import (
+	"felix/internal/experiment"
 	"felix/internal/plan/grid"
 	"felix/internal/record/finding"
-	"felix/internal/session"
 )
 
 // A case that can have no valid trial gets no further one, and the session measures the others.
 
 // checkSizes leaves out the cases whose length rules out a valid trial. It refuses a new session that has no others.
 func (r *runner) checkSizes() error {
-	if !r.resumed && !r.choosesLengths() {
-		if err := r.CheckSizes(r.session.Arms); err != nil {
+	if !r.x.Resumed && !r.choosesLengths() {
+		if err := r.CheckSizes(r.x.Arms); err != nil {
 			return err
 		}
 	}
@@ -23,21 +23,29 @@ func (r *runner) checkSizes() error {
 	return nil
 }
 
-// leaveOutAfter leaves out the case of a trial that its server has refused, or whose first trial is as undersized as was foreseen.
-func (r *runner) leaveOutAfter(d session.Done) {
-	foreseen, _ := grid.Undersized(&r.grid.Cells[d.Case], false)
-	switch main := d.Record.MainFinding(); {
-	case main.Code == finding.CodeCaseRefused:
-		r.leaveOut(d.Case, "the server refuses it; if you change the server, "+r.session.ResumeHint())
-	case main.Code == finding.CodeUndersized && !d.Record.Valid && foreseen != "" && d.Slot.Trial == 1:
-		r.leaveOut(d.Case, foreseen)
-	default:
-		return
+// everyCase is the policy of a grid.
+type everyCase struct {
+	*experiment.Repeats
+	runner *runner
+	seen   int // the number of trials that it has looked at, or that an earlier invocation has run
+}
+
+// Decide leaves out the case of a trial that its server has refused, or whose first trial is as undersized as was foreseen.
+func (e *everyCase) Decide(x *experiment.Experiment) (experiment.Decision, error) {
+	for _, d := range x.Done()[e.seen:] {
+		foreseen, _ := grid.Undersized(d.GridCase(), false)
+		switch main := d.Record.MainFinding(); {
+		case main.Code == finding.CodeCaseRefused:
+			e.runner.leaveOut(d.Case, "the server refuses it; if you change the server, "+x.ResumeHint())
+		case main.Code == finding.CodeUndersized && !d.Record.Valid && foreseen != "" && d.Slot.Trial == 1:
+			e.runner.leaveOut(d.Case, foreseen)
+		}
 	}
-	r.progress.dropCase(d.Case)
+	e.seen = len(x.Done())
+	return e.Repeats.Decide(x)
 }
 
 func (r *runner) leaveOut(cell int, why string) {
-	r.design.LeaveOut(cell)
+	r.repeats.LeftOut = append(r.repeats.LeftOut, cell)
 	r.Logf("left out %s: %s", r.grid.Cells[cell].Name, why)
 }

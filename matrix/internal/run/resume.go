@@ -58,9 +58,8 @@ func prepareResumed(c *cmd.Console, o *runOptions, requested *grid.Grid) (*runne
 		return nil, err
 	}
 	r := newRunner(c, o, s, g)
-	r.resumed = true
-	a := r.session.Arms[0]
-	a.Build.BinarySHA256 = s.BinarySHA256 // lets reopenSession detect a changed binary
+	a := r.x.Arms[0]
+	a.Build.BinarySHA256 = s.BinarySHA256 // lets the experiment detect a changed binary
 	if a.Binary, err = benchPath(s.Dir); err != nil {
 		return nil, err
 	}
@@ -208,26 +207,6 @@ func restoreLimits(s *store.Session, o *runOptions) error {
 		}
 	}
 	return nil
-}
-
-// reopenSession loads the records of a resumed session and clears its end time.
-func (r *runner) reopenSession() error {
-	if err := r.session.Resume(nil); err != nil { // nil: exclude no records
-		return err
-	}
-	if err := r.checkCases(); err != nil {
-		return cmd.GridUsageError(err)
-	}
-	if left := newPlan(r).slots(); len(left) > 0 || r.investigates() { // a complete session needs no server for its table
-		if err := r.session.CheckSameCommit(); err != nil {
-			return err
-		}
-		if err := r.session.CheckServer(r.session.Arms[0]); err != nil {
-			return err
-		}
-	}
-	r.session.Stored.EndedAt = nil
-	return store.WriteSession(r.session.Stored.Dir, r.session.Stored)
 }
 
 // launchSecrets returns the flag that --resume needs again if the launch command of s has arguments.

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"felix/internal/experiment"
+	"felix/internal/experiment/watch"
 	"felix/internal/felix/settings"
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
@@ -16,11 +18,10 @@ import (
 	"felix/internal/record/store"
 	"felix/internal/session"
 	"felix/internal/session/builds"
-	"felix/internal/session/design"
+	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 	"felix/internal/small/secret"
 	"felix/matrix/internal/cmd"
-	"felix/presets"
 )
 
 // prepareRun returns the runner for matrix run. It plans a new session or, with --resume, finds an existing
@@ -115,69 +116,54 @@ func newRunner(c *cmd.Console, o *runOptions, s *store.Session, g *grid.Grid) *r
 	for _, l := range o.limits {
 		s.Percentiles = runrecord.WithPercentile(s.Percentiles, l.Metric)
 	}
-	r := &runner{Console: c, opts: o, grid: g}
-	r.session = &session.Session{
-		Stored:        s,
-		Arms:          []*session.Arm{a},
-		ResumeCommand: "matrix run --resume " + phrase.Shell(resumeArgs...),
-		Say:           r.Log,
-		Model:         presets.Model(),
-		Timeout:       o.Timeout,
-		Cooldown:      cooldown(o, s, g),
-		WaitQuiet:     o.waitQuiet,
-		Calibrate:     o.Calibrate,
-		Started:       func(t session.Trial) { r.progress.start(t.Slot) },
-		Ended:         r.trialEnded,
-	}
-	r.session.Model.KeepsServer = r.session.KeepsServer
-	r.design = &design.Blocks{
-		Arm:         a,
-		Trials:      *s.Trials,
-		PerBlock:    s.KeepServer,
-		Listed:      *s.Order == cmd.OrderListed,
-		Retries:     o.retries,
-		RepeatNoisy: o.repeatNoisy,
-		HasTime:     r.checkBudget,
-		Fits:        r.fitsBudget,
-	}
-	if s.Seed != nil {
-		r.design.Seed = *s.Seed
+	r := &runner{Console: c, opts: o, grid: g, repeats: &experiment.Repeats{
+		Trials: *s.Trials, PerBlock: s.KeepServer, Listed: *s.Order == cmd.OrderListed, Seed: optional.OrZero(s.Seed),
+		Retries: o.retries, RepeatNoisy: o.repeatNoisy,
+	}}
+	screen := &watch.Screen{Live: c.Live, Say: c.Log, Each: o.verbose}
+	r.x = experiment.New(experiment.Plan{
+		Config: session.Config{
+			Stored: s, Arms: []*session.Arm{a}, ResumeCommand: "matrix run --resume " + phrase.Shell(resumeArgs...), Say: r.Log,
+			Timeout: o.Timeout, Cooldown: cooldown(o, s, g), WaitQuiet: o.waitQuiet, Calibrate: o.Calibrate,
+		},
+		Files: experiment.Files{
+			Resumed: o.resume, NoWait: o.NoWait, Create: r.createSession, Reload: r.checkCases,
+			Continue: func() error { return r.x.CheckServer(a) },
+		},
+		Budget: o.Budget, Watch: screen.Show,
+	})
+	if r.investigates() {
+		r.x.Budget, r.x.Strict = cmp.Or(o.Budget, g.Investigation.Budget), true // a change can make a trial far longer than any before it
+		screen.Name = r.nameOfChange
+	} else if len(g.Cells) == 1 { // whose name is its whole key
+		screen.Name = func(session.Trial) string { return "the case" }
 	}
 	return r
 }
 
 // createSession builds or copies the benchmark binary (latencydemo), checks that it supports the
-// settings of every cell, and writes the files of a new session.
-func (r *runner) createSession() error {
-	// Check again: another process may have used the directory while we waited for the lock.
-	if err := session.CheckVacant(r.session.Stored.Dir); err != nil {
-		return err
-	}
+// settings of every cell, and writes the grid and the target.
+func (r *runner) createSession() (underTest runrecord.Build, err error) {
 	const noName = "" // only the arms of a comparison have names
-	built, err := r.source.Provide(r.session.Stop.Soft, noName, r.session.Stored.Dir, r.Log, builds.BenchFile)
+	a, s := r.x.Arms[0], r.x.Stored
+	built, err := r.source.Provide(r.x.Stop.Soft, noName, s.Dir, r.Log, builds.BenchFile)
 	if err != nil {
-		return err
+		return underTest, err
 	}
-	a := r.session.Arms[0]
 	a.Build = built[builds.BenchFile]
-	if a.Binary, err = benchPath(r.session.Stored.Dir); err != nil {
-		return err
+	if a.Binary, err = benchPath(s.Dir); err != nil {
+		return underTest, err
 	}
 	if err := r.checkCases(); err != nil {
-		return cmd.GridUsageError(err)
+		return underTest, err
 	}
 	if err := r.openTarget(); err != nil {
-		return err
+		return underTest, err
 	}
-	r.session.SayWarnings()
-	if err := cmd.WriteJSON(r.session.Stored.Dir, store.GridFile, r.grid); err != nil {
-		return err
+	if s.Grid = cmd.SessionGrid(r.grid.Name, r.grid.Why, r.x.Arms); r.investigates() {
+		s.Grid.Adaptive, s.Grid.Cases = true, s.Grid.Cases[:1] // it lists the others when it measures them
 	}
-	r.session.Stored.Grid = cmd.SessionGrid(r.grid.Name, r.grid.Why, r.session.Arms)
-	if stored := r.session.Stored.Grid; r.investigates() {
-		stored.Adaptive, stored.Cases = true, stored.Cases[:1] // it lists the others when it measures them
-	}
-	return r.session.Begin(a.Build)
+	return a.Build, cmd.WriteJSON(s.Dir, store.GridFile, r.grid)
 }
 
 // benchPath returns the absolute path of latencydemo in the session directory dir.
@@ -213,7 +199,9 @@ func cooldown(o *runOptions, s *store.Session, g *grid.Grid) time.Duration {
 	outlives := func(c workload.PlannedCase) bool {
 		return c.Case.Topology == workload.TopologyExternal || c.Case.Topology == workload.TopologyCluster || c.Case.System.Traits().Stores
 	}
-	if o.Flags.Changed("cooldown") || s.KeepServer > 1 || slices.ContainsFunc(g.Cells, outlives) {
+	leavesWork := s.KeepServer > 1 || slices.ContainsFunc(g.Cells, outlives)
+	// In an investigation it would take a third of the time, and both trials of a pair go without.
+	if o.Flags.Changed("cooldown") || leavesWork && g.Investigation == nil {
 		return o.Cooldown
 	}
 	return 0

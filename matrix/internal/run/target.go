@@ -40,19 +40,19 @@ func restoreTarget(dir string, o *runOptions) (deployment.Target, error) {
 
 // openTarget builds and checks the server of a new session, and stores its description.
 func (r *runner) openTarget() error {
-	a := r.session.Arms[0]
+	a := r.x.Arms[0]
 	if a.Target.IsZero() {
 		return nil
 	}
-	r.session.Stored.Server = session.RevisionOf(a.Target)
+	r.x.Stored.Server = session.RevisionOf(a.Target)
 	if a.Target.Build != "" {
 		r.Log("building the server")
 	}
-	if err := a.Target.RunBuild(r.session.Stop.Soft); err != nil {
+	if err := a.Target.RunBuild(r.x.Stop.Soft); err != nil {
 		return err
 	}
-	if err := r.session.CheckServer(a); err != nil {
+	if err := r.x.CheckServer(a); err != nil {
 		return err
 	}
-	return cmd.WriteJSON(r.session.Stored.Dir, store.TargetFile, a.Target.WithoutSecrets())
+	return cmd.WriteJSON(r.x.Stored.Dir, store.TargetFile, a.Target.WithoutSecrets())
 }

@@ -9,9 +9,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"felix/internal/experiment/ratesearch"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
-	"felix/internal/session/design"
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/measure"
@@ -175,7 +175,7 @@ type verdict struct {
 func verdictOf(r *runrecord.Record, l loop) verdict {
 	offered := float64(r.Counts.Published) / l.length.Seconds()
 	near := func(rate *float64) bool { return math.Abs(*rate/offered-1) < 0.01 }
-	v := verdict{Findings: findings(r), BreaksCapacity: design.FallsBehind(r)}
+	v := verdict{Findings: findings(r), BreaksCapacity: ratesearch.FallsBehind(r)}
 	v.RatesKept = near(r.Rates.PublishedMsgsPerSec) && near(r.Rates.DeliveredMsgsPerSec)
 	if r.Bottleneck != nil && *r.Latency.EndToEnd.P50Ns < int64(measure.MinWait) { // or stalls have made the median
 		v.Bottleneck = string(r.Bottleneck.Code)

@@ -1,4 +1,4 @@
-package design
+package ratesearch
 
 import (
 	"testing"
@@ -30,7 +30,7 @@ func TestRoomIsNoCapacity(t *testing.T) {
 		GoesOn, AtLeast bool
 		Rate, High      *float64
 	}
-	_, more := search.Next(done)
+	_, more := search.Next(done, 0)
 	result := objective.Result(workload.Case{}, search.Found(done), withoutRoom)
 	if diff := cmp.Diff(outcome{AtLeast: true, Rate: new(2000.0)}, outcome{more, result.AtLeast, result.MsgsPerSec, result.High}); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

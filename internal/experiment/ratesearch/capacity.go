@@ -1,4 +1,4 @@
-package design
+package ratesearch
 
 import (
 	"cmp"
@@ -12,7 +12,7 @@ import (
 	"felix/internal/session"
 )
 
-// Capacity is a Design that searches for the limit of a system: the highest publish rate at which a workload
+// Capacity searches for the limit of a system: the highest publish rate at which a workload
 // keeps a promise, such as a p99 latency of at most 5 ms. Each trial tests one rate.
 //
 // A plain binary search would be misled by a single noisy trial, so Capacity uses probabilistic
@@ -26,8 +26,6 @@ type Capacity struct {
 	// Unjudged reports whether the bench may be why a trial has not kept it. Such a trial steers the search to lower rates, but
 	// refutes no rate that another has kept. It may be nil.
 	Unjudged func(*runrecord.Record) bool
-	// HasTime reports whether there is time for a short trial and so much more.
-	HasTime func(extra time.Duration) bool
 	// Enough is the ratio of the ends of an interval at which the caller may end the search, so that the answer must be
 	// confirmed by then. It may be 0.
 	Enough float64
@@ -53,13 +51,14 @@ type CapacityFound struct {
 	rough    bool    // a short trial has broken the promise not far above their answer
 }
 
-// Next returns the next trial, given all trials so far, or false if the search is over.
-func (c *Capacity) Next(done []session.Done) (t session.Trial, more bool) {
+// Next returns the next trial, given all trials so far, or false if the search is over. spare is the time that is left after one more
+// short trial.
+func (c *Capacity) Next(done []session.Done, spare time.Duration) (t session.Trial, more bool) {
 	found := c.Found(done)
 	switch {
-	case found.Exact || found.OutOfRoom || !c.HasTime(0):
+	case found.Exact || found.OutOfRoom:
 		return session.Trial{}, false
-	case c.longTrialIsDue(found, ShortTrialTime(done)):
+	case c.longTrialIsDue(found, overhead(done), spare):
 		t = c.trialAt(found.longRate, done)
 		t.Sizes = new(c.longSizes(found.longRate))
 		return t, true

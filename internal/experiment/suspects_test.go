@@ -1,4 +1,4 @@
-package design
+package experiment
 
 import (
 	"math"
@@ -35,6 +35,7 @@ type laboratory struct {
 	refuses func(c *workload.PlannedCase) bool
 	takes   func(workload.Sizes) time.Duration
 
+	t      *testing.T
 	arm    *session.Arm
 	random *rand.Rand
 	slow   bool
@@ -51,11 +52,11 @@ func (l *laboratory) open(t *testing.T, seed uint64, flags ...grid.Level) *labor
 		t.Fatal(err)
 	}
 	g.Investigation.Retries = 2
-	l.arm, l.random = &session.Arm{Name: pairing.Head, Grid: g}, rand.New(rand.NewPCG(seed, 7))
+	l.t, l.arm, l.random = t, &session.Arm{Name: pairing.Head, Grid: g}, rand.New(rand.NewPCG(seed, 7))
 	return l
 }
 
-// run goes on with a new design, as a resumed session does.
+// run goes on with a new policy, as a resumed session does.
 func (l *laboratory) run(budget time.Duration) *suspect.Investigation {
 	trialTime := func(t session.Trial) time.Duration {
 		if l.takes == nil {
@@ -66,28 +67,24 @@ func (l *laboratory) run(budget time.Duration) *suspect.Investigation {
 	g, base := l.arm.Grid, &session.Arm{Name: pairing.Base, Grid: &grid.Grid{}}
 	d := &Suspects{
 		Head: l.arm, Base: base, Pairs: g.Trials, Seed: l.random.Uint64(),
-		InTurns: func(cell int) bool { return session.TakeTurns(&base.Grid.Cells[cell], &g.Cells[cell]) },
-		HasTime: func(trials []session.Trial) bool { return time.Duration(len(trials))*trialTime(trials[0]) <= budget },
-		Admit: func(c workload.PlannedCase) (int, bool) {
+		Admit: func(c workload.PlannedCase) (int, bool, error) {
 			if l.refuses != nil && l.refuses(&c) {
 				g.Investigation.Refused = append(g.Investigation.Refused, c.Key())
-				return 0, false
+				return 0, false, nil
 			}
 			if g.CellOf(c.Key()) < 0 {
 				g.Cells = append(g.Cells, c)
 			}
-			return g.CellOf(c.Key()), true
+			return g.CellOf(c.Key()), true, nil
 		},
 	}
-	for first, more := d.Next(l.done); more; first, more = d.Next(l.done) {
-		for _, t := range append([]session.Trial{first}, first.Others...) {
-			c := t.Arm.Grid.Cells[t.Case]
-			c.Sizes = optional.Or(t.Sizes, c.Sizes)
-			r := l.measure(&c, t.Slot.Trial)
-			r.Arm, r.Pair = &t.Arm.Name, &t.Pair
-			budget, l.done = budget-trialTime(t), append(l.done, session.Done{Trial: t, Record: r})
-		}
+	s := simulation{Plan: Plan{Config: session.Config{Arms: []*session.Arm{l.arm, base}}, Budget: budget}, done: l.done}
+	s.trial = func(t session.Trial) (*runrecord.Record, time.Duration) {
+		r := l.measure(t.GridCase(), t.Slot.Trial)
+		r.Arm, r.Pair = &t.Arm.Name, &t.Pair
+		return r, trialTime(t)
 	}
+	l.done = s.play(l.t, d)
 	return suspect.Investigate(g, session.RecordsOf(l.done))
 }
 

@@ -1,4 +1,4 @@
-package design
+package ratesearch
 
 import (
 	"math"
@@ -20,16 +20,24 @@ import (
 func timedSearch(t *testing.T, given workload.Sizes, short, long machine, budget time.Duration, seed uint64) CapacityFound {
 	t.Helper()
 	objective, random := Objective{Metric: runrecord.P99}, rand.New(rand.NewPCG(seed, 0))
-	arm := testArm("", 0)
-	arm.Plans = make([]runrecord.Plan, 1)
+	arm := testArm()
 	arm.AtRate = func(rate float64) workload.PlannedCase {
 		return objective.TrialAt(workload.PlannedCase{Sizes: given}, rate)
 	}
 	var done, stored []session.Done
 	var used time.Duration
-	c := objective.Search(arm, &workload.Case{}, func(extra time.Duration) bool { return used+ShortTrialTime(done)+extra <= budget })
+	c := objective.Search(arm, &workload.Case{})
 	c.Kept = func(r *runrecord.Record) bool { return r.Valid }
-	for next, more := c.Next(done); more; next, more = c.Next(done) {
+	for {
+		shortTrial, _ := c.Next(done, math.MinInt64)
+		spare := budget - used
+		if shortTrial.Arm != nil {
+			spare -= TrialTime(shortTrial, done)
+		}
+		next, more := c.Next(done, spare)
+		if !more || used+TrialTime(next, done) > budget {
+			break
+		}
 		planned, measure := arm.Grid.Cells[next.Case], short
 		if next.Sizes != nil {
 			planned.Sizes, measure = *next.Sizes, long
@@ -121,9 +129,9 @@ func TestLongTrialsMustAgree(t *testing.T) {
 		"two for and one against": {[]trial{{10700, 0, false}, {11000, 0, true}, {11000, 0, true}}, answer{11000, true}},
 		"the machine has stalled": {[]trial{{11000, 0.1, false}, {11000, 0, true}}, answer{11000, true}},
 	} {
-		objective, arm := Objective{Metric: runrecord.P99}, testArm("", 0)
+		objective, arm := Objective{Metric: runrecord.P99}, testArm()
 		arm.AtRate = func(rate float64) workload.PlannedCase { return objective.TrialAt(workload.PlannedCase{}, rate) }
-		c := objective.Search(arm, &workload.Case{}, nil)
+		c := objective.Search(arm, &workload.Case{})
 		c.Kept = func(r *runrecord.Record) bool { return r.Valid }
 		var done []session.Done
 		ran := func(length time.Duration, trials ...trial) {
@@ -164,9 +172,9 @@ func TestUnjudgedTrialRefutesNoRate(t *testing.T) {
 		"the next one keeps the limit": {append(trial(151, long, fast, casetest.ObscureP99), trial(151, long, fast)...), answer{151, false}},
 		"a longer trial breaks it":     {trial(151, long, slow), answer{}},
 	} {
-		objective, arm := Objective{Metric: runrecord.P99, Limit: 5 * time.Millisecond}, testArm("", 0)
+		objective, arm := Objective{Metric: runrecord.P99, Limit: 5 * time.Millisecond}, testArm()
 		arm.AtRate = func(rate float64) workload.PlannedCase { return objective.TrialAt(workload.PlannedCase{}, rate) }
-		found := objective.Search(arm, &workload.Case{}, nil).Found(slices.Concat(before, tt.then))
+		found := objective.Search(arm, &workload.Case{}).Found(slices.Concat(before, tt.then))
 		if diff := cmp.Diff(tt.want, answer{found.Rate, found.Unconfirmed}); diff != "" {
 			t.Errorf("%s: %+v (-want +got):\n%s", name, found, diff)
 		}

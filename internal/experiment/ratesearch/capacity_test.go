@@ -1,4 +1,4 @@
-package design
+package ratesearch
 
 import (
 	"math"
@@ -7,10 +7,23 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
+	_ "felix/internal/testkit/hermetic"
 )
+
+func testArm() *session.Arm {
+	return &session.Arm{Grid: &grid.Grid{}, Plans: make([]runrecord.Plan, 1)}
+}
+
+func slotsOf(done []session.Done) (out []session.Slot) {
+	for _, d := range done {
+		out = append(out, d.Slot)
+	}
+	return out
+}
 
 // machine simulates a trial. It fills in the result for the rate in r. luck is random, from 0 to 1.
 type machine func(r *runrecord.Record, luck float64)
@@ -54,19 +67,17 @@ func searchCapacity(measure machine, seed uint64, done []session.Done) (*Capacit
 	for range done {
 		random.Float64()
 	}
-	arm := testArm("", 0)
-	arm.Plans = make([]runrecord.Plan, 1)
+	arm := testArm()
 	arm.AtRate = func(rate float64) workload.PlannedCase { return workload.PlannedCase{Case: workload.Case{Rate: rate}} }
 	c := &Capacity{
 		Arm: arm, First: 1000, Lowest: 110, Kept: func(r *runrecord.Record) bool { return r.Valid },
-		HasTime: func(time.Duration) bool { return len(done) < 48 },
 	}
 	for _, d := range done {
 		arm.FindOrAddCase(d.Record.Case.Rate) // as reading the records does
 	}
 	for {
-		t, more := c.Next(done)
-		if !more {
+		t, more := c.Next(done, time.Hour)
+		if !more || len(done) == 48 {
 			return c, done
 		}
 		r := &runrecord.Record{}

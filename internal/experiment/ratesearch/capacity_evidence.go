@@ -1,4 +1,4 @@
-package design
+package ratesearch
 
 import (
 	"felix/internal/machine/noise"

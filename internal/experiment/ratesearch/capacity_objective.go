@@ -1,4 +1,4 @@
-package design
+package ratesearch
 
 import (
 	"cmp"
@@ -71,10 +71,10 @@ func (o Objective) TrialAt(given workload.PlannedCase, rate float64) workload.Pl
 }
 
 // Search returns the search for the capacity of the arm in the resolved case.
-func (o Objective) Search(a *session.Arm, c *workload.Case, hasTime func(extra time.Duration) bool) *Capacity {
+func (o Objective) Search(a *session.Arm, c *workload.Case) *Capacity {
 	first, lowest := o.Rates(c)
 	unjudged := func(r *runrecord.Record) bool { return o.ObscuredMiss(r) != nil || LackedRoom(r) }
-	return &Capacity{Arm: a, First: first, Lowest: lowest, HasTime: hasTime, Kept: o.KeptBy, Unjudged: unjudged}
+	return &Capacity{Arm: a, First: first, Lowest: lowest, Kept: o.KeptBy, Unjudged: unjudged}
 }
 
 // Result returns what a search in the case has found with these trials. It has neither a session nor a limiting cause.

@@ -1,4 +1,4 @@
-package design
+package ratesearch
 
 import (
 	"math"
@@ -43,11 +43,21 @@ func (c *Capacity) isLong(r *runrecord.Record) bool {
 	return lengthOf(asked, r.Case.Rate) > c.shortLength(r.Case.Rate)
 }
 
-// ShortTrialTime returns how long the latest short trial has taken with its start and end, or 0 if that is unknown.
-func ShortTrialTime(done []session.Done) time.Duration {
+// TrialTime estimates how long t takes, given the trials of its search. What a server does at a rate is not known beforehand, so t is
+// taken to keep up.
+func TrialTime(t session.Trial, done []session.Done) time.Duration {
+	return lengthOfTrial(t) + overhead(done)
+}
+
+func lengthOfTrial(t session.Trial) time.Duration {
+	return lengthOf(t.GridCase().Sizes, t.GridCase().Case.Rate)
+}
+
+// overhead returns what the latest short trial has taken beside its length, or 0 if that is unknown.
+func overhead(done []session.Done) time.Duration {
 	for _, d := range slices.Backward(done) {
 		if d.Sizes == nil {
-			return d.Took
+			return max(0, d.Took-lengthOfTrial(d.Trial))
 		}
 	}
 	return 0
@@ -55,14 +65,14 @@ func ShortTrialTime(done []session.Done) time.Duration {
 
 // longTrialIsDue reports whether the next trial is a long one. That is so when the short ones have done their part, or when they
 // have a rough answer and would use up the time for confirming it.
-func (c *Capacity) longTrialIsDue(found CapacityFound, shortTime time.Duration) bool {
+func (c *Capacity) longTrialIsDue(found CapacityFound, overhead, spare time.Duration) bool {
 	const reserve = 2 // long trials, because the first may fail
 	if found.longRate == 0 {
 		return false
 	}
-	longTime := c.longLength(found.longRate) + max(0, shortTime-c.shortLength(found.longRate))
-	endsSoon := found.spread <= c.Enough || found.rough && !c.HasTime(reserve*longTime)
-	return (found.spread <= maxExactRatio || found.Unconfirmed && endsSoon) && c.HasTime(longTime-shortTime)
+	long, short := c.longLength(found.longRate), c.shortLength(found.longRate)
+	endsSoon := found.spread <= c.Enough || found.rough && reserve*(long+overhead) > spare
+	return (found.spread <= maxExactRatio || found.Unconfirmed && endsSoon) && long-short <= spare
 }
 
 // confirm corrects what the short trials have found by the long ones. belief and keptShort are those of the short trials.

@@ -56,7 +56,7 @@ func TestFromTwoCommitsToTheAnswer(t *testing.T) {
 		{"compare after.jsonl before.jsonl --fail-on 10%", 0, []string{"is better than", stage + "us shorter"}},
 		{"explain before.jsonl after.jsonl", 0, []string{"the server uses more CPU time", stage, "[10.7, 26.2]: " + medians}},
 		{"explain fast-wakeups-1.jsonl after.jsonl", 0, []string{stage}},
-		{"report before.jsonl after.jsonl --out -", 0, []string{"The median ack latency is 44.8 % higher at batch=1", stage}},
+		{"report before.jsonl after.jsonl --out -", 0, []string{"ack is 44.8 % higher with 256 B messages", stage}},
 	} {
 		var stdout, stderr strings.Builder
 		if diff := cmp.Diff(tt.code, run(strings.Fields(tt.command), &stdout, &stderr)); diff != "" {

@@ -201,13 +201,8 @@ func TestPairsHaveOneInterval(t *testing.T) {
 		}
 		if slow.Base+slow.Head > 0 {
 			seen["slow"] = true
-			var inTable []int
-			for _, count := range figures(`(\d+) slow`).FindAllStringSubmatch(plainOutput(t, "table", dir), -1) {
-				n, _ := strconv.Atoi(count[1])
-				inTable = append(inTable, n)
-			}
-			ofGate := slices.DeleteFunc([]int{slow.Base, slow.Head}, func(n int) bool { return n == 0 })
-			if diff := cmp.Diff(ofGate, inTable, cmpopts.SortSlices(func(a, b int) bool { return a < b })); diff != "" {
+			inTable, ofGate := csvColumn(t, "aggregate --cells - --session "+dir, "slow_trials"), []float64{float64(slow.Base), float64(slow.Head)}
+			if diff := cmp.Diff(ofGate, inTable, cmpopts.SortSlices(func(a, b float64) bool { return a < b })); diff != "" {
 				t.Errorf("the gate and the table count other slow trials: %s", diff)
 			}
 			wantInFlat(t, "the comparison", plainOutput(t, "compare", "-v", "--by", "arm", dir),

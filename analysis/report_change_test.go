@@ -46,7 +46,7 @@ func TestReportOfTwoCommitsBeginsWithTheChange(t *testing.T) {
 		commitSession(t, root, 1, &store.Revision{Commit: commitOf("a"), Subject: "Add <batches>"}, true),
 		commitSession(t, root, 2, &store.Revision{Commit: commitOf("b"), Subject: "Simplify sending"}, false))
 	headline, top, charts := openPart(page)
-	if want := `^The delivered rate is (49|50)\.\d % lower at batch=64, and GSO is off$`; !regexp.MustCompile(want).MatchString(headline) {
+	if want := `^b0941600f is worse than a0941600f in 1 of 5 figures: delivered is (49|50)\.\d % lower with batches of 4 KiB$`; !regexp.MustCompile(want).MatchString(headline) {
 		t.Errorf("headline %q, want %s", headline, want)
 	}
 	if diff := cmp.Diff([]string{"comparison"}, charts); diff != "" {
@@ -55,9 +55,9 @@ func TestReportOfTwoCommitsBeginsWithTheChange(t *testing.T) {
 	for text, want := range map[string]bool{
 		"<dt>base</dt><dd>a0941600f: Add &lt;batches&gt;</dd>": true,
 		"<dt>head</dt><dd>b0941600f: Simplify sending</dd>":    true,
-		`class="value bad"`:     true,
-		`class="value "`:        false, // the tile of an unclear figure
-		"What changed, and why": false,
+		"<dd>GSO is off</dd>":                                  true,
+		"<td>worse</td>":                                       true,
+		"What changed, and why":                                false,
 	} {
 		if strings.Contains(top, text) != want {
 			t.Errorf("the open part of the page has %q: %v, want %v", text, !want, want)

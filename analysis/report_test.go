@@ -59,10 +59,10 @@ func TestReport(t *testing.T) {
 		{"one session", []string{id(1)}, `^At best, the median latency is \S+ µs with .*, and the delivered rate is \S+ MB/s with 4 KiB$`, []string{
 			"The trials agree in all 4 cases.", "highest rate, ", "Every trial", "95 % interval ", "payload=4096 batch=1", "a0941600f3a1",
 		}},
-		{"two sessions", []string{id(1), id(2)}, `^The delivered rate is \S+ % lower at .*, but the .* latency is \S+ % lower at .*, and broker.log_capacity is 2048$`, []string{
-			"the machine may have changed", "median latency, ", "% lower",
+		{"two sessions", []string{id(1), id(2)}, `: delivered is \S+ % lower with .*, but p\d+ is \S+ % lower with `, []string{
+			"a difference can come from the machine", "broker.log_capacity is 2048", "95 % interval",
 		}},
-		{"arms without a gate", []string{id(6)}, `^head is worse than base in \d of \d figures: delivered is \S+ % lower$`, []string{"Trials of one pair are compared."}},
+		{"arms without a gate", []string{id(6)}, `^head is worse than base in \d of \d figures: delivered is \S+ % lower`, []string{"the trials of a pair ran close together"}},
 		{"nothing valid", []string{id(8)}, `^No trial is valid$`, []string{"4 of 4 cases are uncertain: invalid trials"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

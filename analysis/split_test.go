@@ -167,7 +167,7 @@ func TestANameStandsForAllItsCases(t *testing.T) {
 		{"aggregate", splitInTwo, "aggregate after --cells -", 0, `2 cases`},
 		{"explain", splitInTwo, "explain before after", 0, `payload=256`},
 		{"explain of one side", splitInTwo, "explain after", 0, `has its cases in the sessions`},
-		{"page", splitInTwo, "report before after --out -", 0, `<h1[^>]*>The [^<]* higher at payload=256`},
+		{"page", splitInTwo, "report before after --out -", 0, `<h1[^>]*>[^<]* higher with lone messages, 256 B`},
 		{"page of one side", splitInTwo, "report after", 0, `report-joined-\w{8}\.html`},
 		{"charts", splitInTwo, "charts after --run median", 0, `charts-joined-\w{8}/index.md`},
 		{"claim", splitInTwo, "claim after --only payload=256", 0, `"session": "[^"]*T000300Z`},

@@ -7,6 +7,7 @@ import (
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/evidence"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/phrase"
 )
 
 // IsCost reports whether the row is about what the results have cost.
@@ -24,10 +25,11 @@ func (c *Comparison) largest(finding contrast.Finding) *Row {
 	return slices.MaxFunc(rows, func(a, b *Row) int { return cmp.Compare(a.Change().Size(), b.Change().Size()) })
 }
 
-// largestText words the largest change with a finding that some row has, as "delivered is 53.1 % lower".
+// largestText words the largest change with a finding that some row has, as "delivered is 53.1 % lower with 200 streams".
 func (c *Comparison) largestText(finding contrast.Finding) string {
 	r := c.largest(finding)
-	return r.Label + " is " + r.Change().Words()
+	names := c.caseNames()
+	return r.Label + " is " + r.Change().Words() + phrase.Either(len(names) > 1, " with "+names.Of(r.Case), "")
 }
 
 // LargestChanges returns the largest change for the worse and that for the better, as far as there are any. It returns none if
@@ -59,12 +61,4 @@ func SortWorstFirst(all []*Comparison) {
 	slices.SortStableFunc(all, func(a, b *Comparison) int {
 		return cmp.Or(cmp.Compare(b.weight(), a.weight()), cmp.Compare(harm(b), harm(a)))
 	})
-}
-
-// CaseOf returns what tells the case of the row from the others, or "" if it is the only one.
-func (c *Comparison) CaseOf(r *Row) string {
-	if names := c.caseNames(); len(names) > 1 {
-		return names.Of(r.Case)
-	}
-	return ""
 }

@@ -55,7 +55,7 @@ func TestVastBoundsAreNoFigures(t *testing.T) {
 	}
 	rows := []compare.Row{row(runrecord.P50, 1.4), row(runrecord.P99, 11073)}
 	c := compare.Comparison{Base: side("a"), Head: side("b"), Factor: compare.ArmFactor, Rows: rows}
-	for verbose, want := range map[bool]string{false: "2 figures, most in doubt p50 0.0 % [-10.0, +40.0]; cannot tell for 1 of them (p99)", true: "cannot tell  "} {
+	for verbose, want := range map[bool]string{false: "[-10.0, +40.0]  0  unclear\n-v has 1 more figure: 1 unclear (p99 varies too much)", true: "cannot tell  "} {
 		var text strings.Builder
 		if err := (&compare.Report{Comparisons: []*compare.Comparison{&c}, Verbose: verbose}).WriteText(&text); err != nil {
 			t.Fatal(err)
@@ -76,7 +76,7 @@ func TestNarrowIntervalIsNotCalledUnclear(t *testing.T) {
 	}
 	c := compare.Comparison{Base: side("a"), Head: side("b"), Factor: compare.ArmFactor}
 	c.Rows = []compare.Row{row(runrecord.P50, 0.948, 1.054), row(runrecord.P99, 0.9, 1.2)}
-	for verbose, want := range map[bool]string{false: "2 figures, p50 within 6 %, the others within 20 %; n=6", true: " within 6 %\n"} {
+	for verbose, want := range map[bool]string{false: "6  within 6 %\n-v has 1 more figure: 1 equal within 20 %", true: " within 20 %\n"} {
 		var text strings.Builder
 		if err := (&compare.Report{Comparisons: []*compare.Comparison{&c}, Verbose: verbose}).WriteText(&text); err != nil {
 			t.Fatal(err)

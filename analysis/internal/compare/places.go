@@ -113,14 +113,6 @@ func (c *Comparison) distanceFromHeadline(p place) int {
 	return 0
 }
 
-// WhereOfHeadline returns the first sentence of Where, unless that is about another case than the largest change.
-func (c *Comparison) WhereOfHeadline() string {
-	if groups := c.placeGroups(); len(groups) == 0 || c.distanceFromHeadline(groups[0][0]) > 0 {
-		return ""
-	}
-	return c.Where()[0]
-}
-
 // Where returns a sentence for each stage or connection that has changed, with its figures in the first of its cases.
 func (c *Comparison) Where() (sentences []string) {
 	names := c.caseNames()

@@ -1,6 +1,7 @@
 package compare_test
 
 import (
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"regexp"
@@ -125,7 +126,7 @@ func TestWholeMatrixFitsOneScreen(t *testing.T) {
 	if err := report.WriteText(&text); err != nil {
 		t.Fatal(err)
 	}
-	if got := text.String(); strings.Count(got, "\n") > 24 || !strings.Contains(got, "broker ingress") || !strings.Contains(got, "232 more such rows") {
+	if got := text.String(); strings.Count(got, "\n") > 24 || !strings.Contains(got, "broker ingress") || !strings.Contains(got, "232 more figures: 232 worse") {
 		t.Errorf("want the stage and the number of further rows, in at most 24 lines:\n%s", got)
 	}
 }
@@ -139,7 +140,25 @@ func TestWhereBeginsWithTheCaseOfTheHeadline(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if headline, where := c.CaseOf(c.LargestChanges()[0]), c.WhereOfHeadline(); headline != "payload=66" || !strings.Contains(where, "("+headline) {
+	if headline, where := c.LargestChanges()[0].Case, c.Where()[0]; headline != "payload=66" || !strings.Contains(where, "(lone messages, 66 B") {
 		t.Errorf("the headline is about %s, and the first place is %q", headline, where)
+	}
+}
+
+func TestManyHeadsFitOneScreen(t *testing.T) {
+	rng := rand.New(rand.NewPCG(7, 8))
+	base := routeWith(func(r *route) { r.cases = 6 }).session(rng, "base")
+	var report compare.Report
+	for i := range 8 {
+		name := fmt.Sprint("head", i)
+		head := routeWith(func(r *route) { r.cases, r.ingress = 6, 41 }).session(rng, name)
+		report.Comparisons = append(report.Comparisons, compared(t, base, head))
+		d := report.Document()
+		if text := d.Text(false); strings.Count(text, "\n") > 24 || !strings.HasPrefix(text, "head0 is worse") || !strings.Contains(text, name+" is worse") {
+			t.Errorf("want every head, in at most 24 lines:\n%s", text)
+		}
+		if got := strings.Count(d.Text(true), "broker ingress takes"); got != i+1 {
+			t.Errorf("-v has the stage of %d of %d heads", got, i+1)
+		}
 	}
 }

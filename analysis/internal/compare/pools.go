@@ -88,8 +88,8 @@ func (c *Comparison) difference() string {
 	base, head := c.Names()
 	worse, better := c.count(contrast.Worse), c.count(contrast.Better)
 	if worse > 0 && better > 0 {
-		return fmt.Sprintf("Against %s, %s is worse in %d and better in %d of %d figures: %s",
-			base, head, worse, better, len(c.Rows), c.largestText(contrast.Worse))
+		return fmt.Sprintf("Against %s, %s is worse in %d and better in %d of %d figures: %s, but %s",
+			base, head, worse, better, len(c.Rows), c.largestText(contrast.Worse), c.largestText(contrast.Better))
 	}
 	var found []string
 	for _, direction := range []contrast.Finding{contrast.Worse, contrast.Better} {

@@ -13,7 +13,6 @@ import (
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/stat"
 	"felix/internal/record/store"
-	"felix/internal/show/display"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 )
@@ -29,23 +28,15 @@ type Report struct {
 	FailOn  float64 // share by which a figure must be worse to be a regression; 0 asks for no verdict
 }
 
-// WriteText writes the report for a terminal, in the layout of the gate.
+// WriteText writes the report for a terminal.
 func (r *Report) WriteText(w io.Writer) error {
-	return r.write(w, r.Verbose, func(s display.Screen) string { return s.Text(true) })
+	_, err := io.WriteString(w, r.Document().Text(r.Verbose))
+	return err
 }
 
-// WriteMarkdown writes the report for a web page or a CI summary.
+// WriteMarkdown writes the report for a pull request or a CI summary.
 func (r *Report) WriteMarkdown(w io.Writer) error {
-	const whole = true
-	return r.write(w, whole, display.Screen.Markdown)
-}
-
-func (r *Report) write(w io.Writer, whole bool, layOut func(display.Screen) string) error {
-	var parts []string
-	for _, s := range r.screens(whole) {
-		parts = append(parts, layOut(s))
-	}
-	_, err := io.WriteString(w, strings.Join(parts, "\n"))
+	_, err := io.WriteString(w, r.Document().Markdown())
 	return err
 }
 
@@ -72,8 +63,8 @@ func (c *Comparison) Conclusion() string {
 	return fmt.Sprintf("%s and %s are not judged: %s", base, head, c.Rows[0].WhyFor(c.Sides))
 }
 
-// TooFew says how many trials the rows need that cannot show any difference, or returns "" if there are no such rows.
-func (c *Comparison) TooFew() string {
+// tooFew says how many trials the rows need that cannot show any difference, or returns "" if there are no such rows.
+func (c *Comparison) tooFew() string {
 	few := c.count(Few)
 	if few == 0 {
 		return ""

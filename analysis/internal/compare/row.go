@@ -300,3 +300,6 @@ func (r *Row) effectSize() float64 {
 	}
 	return size
 }
+
+// trials returns the number of pairs, or of trials on the smaller side.
+func (r *Row) trials() int { return cmp.Or(r.Pairs, min(len(r.Base.values), len(r.Head.values))) }

@@ -14,7 +14,7 @@ import (
 )
 
 func TestIntervalAllowsForTheMachine(t *testing.T) {
-	const warning = "identical builds"
+	const warning = "a difference can come from the machine"
 	for _, tt := range []struct {
 		name         string
 		power, speed float64 // the speed is that of head

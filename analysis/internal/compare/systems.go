@@ -12,7 +12,7 @@ import (
 	"felix/internal/plan/casekey"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
-	"felix/internal/show/display"
+	"felix/internal/show/doc"
 	"felix/internal/small/phrase"
 )
 
@@ -144,14 +144,17 @@ func Orders(session Side) []Order {
 	return orders
 }
 
-// ordersScreen shows the orders of the systems, and the way to a ranking.
-func ordersScreen(orders []Order) display.Screen {
-	s := display.Screen{Headline: "The systems in the order of their medians"}
+// ordersDocument shows the orders of the systems, if there are any, and the way to a ranking.
+func ordersDocument(orders []Order) doc.Document {
+	if len(orders) == 0 {
+		return nil
+	}
+	var list doc.List
 	var systems []string
 	for _, o := range orders {
-		s.Reasons = append(s.Reasons, strings.TrimPrefix(o.Case+": "+o.String(), ": "))
-		systems = append(systems, o.Systems...)
+		list, systems = append(list, strings.TrimPrefix(o.Case+": "+o.String(), ": ")), append(systems, o.Systems...)
 	}
-	s.Remarks = []display.Remark{{Label: "next", Text: RankHint(phrase.Distinct(systems)...)}}
-	return s
+	return doc.Document{
+		doc.Headline{Text: "The systems in the order of their medians"}, list, doc.Facts{{Label: "next", Text: RankHint(phrase.Distinct(systems)...)}},
+	}
 }

@@ -20,7 +20,7 @@ import (
 	"felix/internal/judge/unvaried"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
-	"felix/internal/show/display"
+	"felix/internal/show/doc"
 	"felix/internal/show/markup"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
@@ -28,21 +28,23 @@ import (
 
 // WriteText writes the conclusion, the changes, and a line for each series.
 func (r *Report) WriteText(w io.Writer) error {
-	_, err := io.WriteString(w, r.screen().Text(true))
+	_, err := io.WriteString(w, r.document().Text(true))
 	return err
 }
 
 // WriteMarkdown writes the same as WriteText.
 func (r *Report) WriteMarkdown(w io.Writer) error {
-	_, err := io.WriteString(w, r.screen().Markdown())
+	_, err := io.WriteString(w, r.document().Markdown())
 	return err
 }
 
-func (r *Report) screen() display.Screen {
-	screen := display.Screen{Headline: r.headline(), Remarks: r.remarks()}
-	screen.Table.Header = []string{"metric", "first -> last", "n", "sessions", "result"}
+func (r *Report) document() doc.Document {
+	var table doc.Table
+	for _, heading := range []string{"case", "metric", "first -> last", "n", "sessions", "result"} {
+		table.Columns = append(table.Columns, doc.Column{Heading: heading})
+	}
 	var differing unvaried.Differences
-	var names, changes, explained, breaks []string
+	var names, reasons, changes, explained, breaks []string
 	for i := range r.Series {
 		names = append(names, r.Name(&r.Series[i]))
 	}
@@ -50,10 +52,10 @@ func (r *Report) screen() display.Screen {
 	for i := range r.Series {
 		s := &r.Series[i]
 		name := short[names[i]]
-		screen.Table.Rows = append(screen.Table.Rows, display.Row{Case: name, Columns: s.columns()})
+		table.Rows = append(table.Rows, append([]string{name}, s.columns()...))
 		for _, text := range append([]string{s.doubt, s.jump}, s.remarks...) {
 			if text != "" {
-				screen.Reasons = append(screen.Reasons, name+": "+text)
+				reasons = append(reasons, name+": "+text)
 			}
 		}
 		if text := s.Break(); text != "" {
@@ -61,7 +63,7 @@ func (r *Report) screen() display.Screen {
 		}
 		differing = append(differing, s.unvariedAtChanges().In(name)...)
 		if s.Regression != nil {
-			screen.Reasons = append(screen.Reasons, "regression: "+name+": "+s.changeText(s.Regression))
+			reasons = append(reasons, "regression: "+name+": "+s.changeText(s.Regression))
 		}
 		for _, c := range s.Changes {
 			if s.Regression == nil || c.From != s.Regression.From || c.At != s.Regression.At || c.Head != s.Regression.Head {
@@ -73,17 +75,17 @@ func (r *Report) screen() display.Screen {
 		}
 	}
 	if n := r.count(func(s *Series) bool { return s.OlderBench }); n > 0 {
-		screen.Reasons = append(screen.Reasons, fmt.Sprintf("%s, so its values are in %d series marked \"old\", and are not compared with the new ones",
+		reasons = append(reasons, fmt.Sprintf("%s, so its values are in %d series marked \"old\", and are not compared with the new ones",
 			runrecord.MeasuringChanged, n))
 	}
 	if n := r.count(func(s *Series) bool { return !s.Ended && s.tooShort() }); n > 0 {
-		screen.Reasons = append(screen.Reasons, fmt.Sprintf("too few sessions in %d series: a change can show from %d on", n, stat.MinSeries))
+		reasons = append(reasons, fmt.Sprintf("too few sessions in %d series: a change can show from %d on", n, stat.MinSeries))
 	}
 	if n := r.count(func(s *Series) bool { return !s.Ended && s.lacksLast() }); n > 0 {
-		screen.Reasons = append(screen.Reasons, fmt.Sprintf("the last session has no valid result for %d series", n))
+		reasons = append(reasons, fmt.Sprintf("the last session has no valid result for %d series", n))
 	}
-	screen.Reasons = slices.Concat(differing.Sentences(), screen.Reasons, phrase.Distinct(breaks), changes, explained)
-	return screen
+	reasons = slices.Concat(differing.Sentences(), reasons, phrase.Distinct(breaks), changes, explained)
+	return doc.Document{doc.Headline{Text: r.headline()}, doc.List(reasons), table, r.remarks()}
 }
 
 // unvariedAt returns the conditions that have changed together with the figure.
@@ -151,10 +153,10 @@ func (r *Report) headline() string {
 	return "NO CHANGE FOUND after " + sessions
 }
 
-func (r *Report) remarks() []display.Remark {
-	var remarks []display.Remark
+func (r *Report) remarks() doc.Facts {
+	var remarks doc.Facts
 	add := func(label, format string, args ...any) {
-		remarks = append(remarks, display.Remark{Label: label, Text: fmt.Sprintf(format, args...)})
+		remarks = append(remarks, doc.Fact{Label: label, Text: fmt.Sprintf(format, args...)})
 	}
 	if len(r.Sessions) > 0 {
 		const layout = "2006-01-02 15:04"

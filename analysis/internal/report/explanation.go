@@ -2,12 +2,14 @@ package report
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"felix/analysis/internal/input"
 	"felix/analysis/internal/load"
 	"felix/analysis/internal/why"
 	"felix/internal/judge/explain"
+	"felix/internal/show/doc"
 	"felix/internal/show/explained"
 	"felix/internal/show/verdicts"
 	"felix/internal/small/phrase"
@@ -47,12 +49,18 @@ func (sr *Report) addChanges(p *Page) error {
 		}
 		return addFlames(p, changes)
 	}
-	sr.addChangedSettings(p, changes)
+	if sr.comparesTwoVersions() && len(sr.comparisons[0].LargestChanges()) > 0 && len(changes.Cases) > 0 {
+		if settings := changes.Cases[0].ChangedSettings(); len(settings) > 0 { // they need not be the cause
+			const mostSettings = 4
+			p.Top = slices.Insert(p.Top, 1, doc.Block(doc.Facts{{Label: "in head", Text: strings.Join(phrase.FirstFew(settings, mostSettings), ", ")}}))
+		}
+	}
 	p.Explanation.Title = "What changed, and why"
 	paragraphs := explained.Paragraphs(changes)
 	if sr.leadsWithCause(changes) {
 		const failed, verbose = false, true
-		p.Cause, paragraphs = explained.Answer(changes, failed), explained.Evidence(changes, failed, verbose)
+		p.Top = slices.Insert(p.Top, 1, doc.Block(explained.Facts(explained.Answer(changes, failed))))
+		paragraphs = explained.Evidence(changes, failed, verbose)
 	}
 	for _, paragraph := range paragraphs {
 		part := Part{Label: paragraph.Label}

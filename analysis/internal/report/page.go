@@ -8,7 +8,6 @@ import (
 	"felix/analysis/internal/chart"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/doc"
-	"felix/internal/show/explained"
 	"felix/internal/show/verdicts"
 )
 
@@ -23,14 +22,13 @@ type Page struct {
 	Top doc.Document
 
 	// The summary at the top of the page.
-	Verdict string                // the result in a sentence
-	Tone    Tone                  // whether the verdict is good or bad news
-	Cause   []explained.Paragraph // nil unless a change has been explained
-	Trust   string                // whether the verdict can be trusted, and why
-	Reasons []string              // outages, and the results of --limit
-	Failure *Failure              // nil unless a gate has failed a change
-	Profile *Profile              // nil unless the page is of profiled runs
-	Leading []Chart               // the comparison of two sides, or the results of a grid by payload or by question
+	Verdict string   // the result in a sentence
+	Tone    Tone     // whether the verdict is good or bad news
+	Trust   string   // whether the verdict can be trusted, and why
+	Reasons []string // outages, and the results of --limit
+	Failure *Failure // nil unless a gate has failed a change
+	Profile *Profile // nil unless the page is of profiled runs
+	Leading []Chart  // the comparison of two sides, or the results of a grid by payload or by question
 	Figures []Figure
 
 	// Folded is set if the summary has the whole finding. The effects, the explanation and the further charts then open on a click.

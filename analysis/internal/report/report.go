@@ -249,10 +249,7 @@ func (sr *Report) addSummary(p *Page, pictures []chart.Picture, say load.Say) er
 		say("the limits are not shown: %v", err)
 	}
 	sr.addOutages(p)
-	if p.Top == nil {
-		sr.warnOfUnvaried(p)
-		sr.warnOfUnequalPromises(p)
-	}
+	sr.warnOfUnvaried(p)
 	for i := range p.Figures {
 		p.Figures[i].Case = sr.ownPart(p.Figures[i].Case)
 	}
@@ -296,13 +293,18 @@ func addCharts(p *Page, opening, pictures []chart.Picture, say load.Say) (css st
 	return sheet.CSS(), nil
 }
 
-// withoutVerdict gives the chart of all trials a neutral title, because its own title and caption
+// withoutVerdict gives a chart a neutral title if its own title and caption
 // would repeat the verdict of the page. Other figures are returned unchanged.
 func withoutVerdict(picture chart.Picture) chart.Figure {
 	figure := picture.Figure
 	if standings, ok := figure.(*chart.Standings); ok {
 		retitled := *standings
 		retitled.Title = "The servers by " + standings.Metric.Info().PlainName
+		return &retitled
+	}
+	if forest, ok := figure.(*chart.Forest); ok {
+		retitled := *forest
+		retitled.Title = "Each change with its interval"
 		return &retitled
 	}
 	trials, ok := figure.(*chart.Trials)

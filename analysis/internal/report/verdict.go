@@ -6,15 +6,11 @@ import (
 	"strings"
 
 	"felix/analysis/internal/chart"
-	"felix/analysis/internal/compare"
 	"felix/analysis/internal/input"
 	"felix/analysis/internal/load"
 	"felix/internal/judge/bycase"
-	"felix/internal/judge/contrast"
 	"felix/internal/judge/gate"
-	"felix/internal/judge/unvaried"
 	"felix/internal/judge/verdict"
-	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/show/ranks"
 	"felix/internal/show/table"
@@ -38,19 +34,7 @@ func (sr *Report) addVerdict(p *Page, pictures []chart.Picture, say load.Say) er
 	case sr.investigation != nil:
 		p.setTop(table.Suspects(sr.investigation))
 	case len(sr.sessions) > 1:
-		next := "matrix ab decides with pairs of trials."
-		if sides := sr.comparisons[0].Sides; sides.Named() {
-			next = asSentence(compare.RankHint(sides.Base, sides.Head))
-		}
-		trust := "The sessions ran at different times, so the machine may have changed between them. " + next
-		if sr.comparisons[0].KnowsSpeed() || sr.comparisons[0].AllFromPairs() {
-			trust = ""
-		}
-		if c := sr.comparisons[0]; c.CommonBase != "" {
-			trust = c.How()
-		}
-		addComparison(p, sr.comparisons[0], trust)
-		sr.leadWithChange(p)
+		sr.addComparisons(p)
 	case input.IsRanking(first.Session):
 		ranking, err := first.Ranking()
 		if ranking != nil {
@@ -146,92 +130,19 @@ func (sr *Report) addABVerdict(p *Page, say load.Say) error {
 		return err
 	}
 	say("no verdict: %v", err)
-	addComparison(p, sr.comparisons[0], "Trials of one pair are compared. The session does not say how to judge them.")
+	sr.addComparisons(p)
+	p.Trust = "The session does not say how to judge its pairs."
 	return nil
 }
 
-// addComparison sets the verdict and the headline numbers from c, without deciding on pass or fail.
-func addComparison(p *Page, c *compare.Comparison, trust string) {
-	if note := c.SpeedNote(); note != "" {
-		p.Notes = append(slices.Clip(p.Notes), asSentence(note))
-	}
-	p.Verdict, p.Trust = c.Conclusion(), trust
-	p.Notes = slices.Concat(p.Notes, c.Unjudged(), c.Evidence(), c.Sources(), c.Pooled(), c.Where())
-	if next := c.Next(); next != "" {
-		p.Notes = append(p.Notes, "Pairs of trials can tell more: "+next)
-	}
-	if few := c.TooFew(); few != "" {
-		p.Trust = asSentence(few) + " " + trust
-	}
-	rows := c.LargestChanges()
-	for i := range c.Rows { // the clearest differences come first
-		if row := &c.Rows[i]; !slices.Contains(rows, row) {
-			rows = append(rows, row)
-		}
-	}
-	for _, row := range rows {
-		if row.Enough && row.Change().Significant && len(p.Figures) < maxFigures {
-			p.Figures = append(p.Figures, comparisonFigure(row))
-		}
-	}
-}
-
-// comparisonFigure formats the change in one metric as a headline number, such as "38 % higher".
-func comparisonFigure(row *compare.Row) Figure {
-	change := row.Change()
-	return Figure{
-		What:     row.Metric.Info().PlainName,
-		Case:     row.Case,
-		Value:    change.Words(),
-		Interval: fmt.Sprintf("95 %% interval %s, n=%d and %d trials", change.Span(), row.Base.Figure.N, row.Head.Figure.N),
-		Tone:     toneOf(change.Finding()),
-	}
-}
-
-// warnOfUnvaried names, right below the verdict, the conditions that differ although the user has not varied them. A ranking has
-// them among its reasons.
+// warnOfUnvaried names, right below the verdict, the conditions that differ between the cases of a session although the user has not
+// varied them. A document has them among its caveats.
 func (sr *Report) warnOfUnvaried(p *Page) {
-	var sentences []string
-	switch first := sr.sessions[0]; {
-	case input.IsRanking(first.Session) && len(sr.sessions) == 1 || len(p.Reasons) > 0 || sr.investigation != nil:
-	case len(sr.comparisons) > 0:
-		var differing unvaried.Differences
-		for _, c := range sr.comparisons {
-			differing = append(differing, c.Unvaried...)
-		}
-		sentences = differing.Sentences()
-		if slices.ContainsFunc(sr.comparisons, (*compare.Comparison).HasFinding) {
-			p.Verdict += differing.Suffix()
-		}
-	default:
-		sentences = first.Names.Unvaried(first.Cells).Sentences()
+	first := sr.sessions[0]
+	if p.Top != nil || input.IsRanking(first.Session) || len(p.Reasons) > 0 || sr.investigation != nil {
+		return
 	}
-	if len(sentences) > 0 {
+	if sentences := first.Names.Unvaried(first.Cells).Sentences(); len(sentences) > 0 {
 		p.Trust = strings.TrimSpace(strings.Join(phrase.Each(sentences, asSentence), " ") + " " + p.Trust)
 	}
-}
-
-// warnOfUnequalPromises extends the verdict with a warning if the compared systems give different
-// delivery guarantees.
-func (sr *Report) warnOfUnequalPromises(p *Page) {
-	differences := ""
-	for _, c := range sr.comparisons {
-		if c.Unequal != "" {
-			differences += c.ForPeople(c.Unequal) + ". "
-		}
-	}
-	if differences != "" {
-		p.Verdict += runrecord.UnequalSuffix
-		p.Trust = differences + p.Trust
-	}
-}
-
-func toneOf(direction contrast.Finding) Tone {
-	switch direction {
-	case contrast.Worse:
-		return Bad
-	case contrast.Better:
-		return Good
-	}
-	return Plain
 }

@@ -55,7 +55,7 @@ type Table struct {
 type Column struct {
 	Heading string
 	Right   bool // aligned to the right, as numbers are
-	Minor   bool // a narrow screen may leave it out
+	Minor   bool // a screen leaves it out if each row then fits
 	Wraps   bool // of the last column: a long cell may go on in the next line
 }
 

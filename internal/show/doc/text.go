@@ -26,16 +26,24 @@ func (d Document) Text(verbose bool) string {
 	return strings.Join(lines, "\n") + "\n"
 }
 
-// screen shortens the longest block by one item at a time, so that each block keeps its first items. Figures go first.
-func (d Document) screen() []string {
-	d = d.Brief()
+// Fits reports whether a screen has room for all of d but its details.
+func (d Document) Fits() bool { return len(d.lines(false)) <= d.room() }
+
+// room returns the lines that the screen of d may have.
+func (d Document) room() int {
 	room := MaxLines
 	for _, b := range d {
 		if t, ok := b.(Table); ok && t.Whole {
 			room += len(t.Rows)
 		}
 	}
-	lines := d.lines(false)
+	return room
+}
+
+// screen shortens the longest block by one item at a time, so that each block keeps its first items. Figures go first.
+func (d Document) screen() []string {
+	d = d.Brief()
+	lines, room := d.lines(false), d.room()
 	if len(lines) > room {
 		d = slices.DeleteFunc(d, func(b Block) bool { _, is := b.(Figure); return is })
 		lines = d.lines(false)
@@ -142,22 +150,22 @@ func (t Table) lines(verbose bool) (lines []string) {
 		}
 		rows = append(rows, row)
 	}
-	columns := slices.Clone(t.Columns)
+	kept, columns := slices.Clone(rows), slices.Clone(t.Columns)
 	for k := len(columns) - 1; k > 0 && !verbose; k-- {
-		if columns[k].Minor && slices.ContainsFunc(align(rows, columns), tooWide) {
+		if columns[k].Minor && slices.ContainsFunc(align(kept, columns), tooWide) {
 			columns = slices.Delete(columns, k, k+1)
-			for i := range rows {
-				rows[i] = slices.Delete(rows[i], k, k+1)
+			for i, row := range kept {
+				kept[i] = slices.Concat(row[:k], row[k+1:])
 			}
 		}
 	}
-	if aligned := align(rows, columns); !slices.ContainsFunc(aligned, tooWide) {
+	if aligned := align(kept, columns); !slices.ContainsFunc(aligned, tooWide) {
 		return append(lines, aligned...)
 	}
-	if wrapped := wrapLast(rows, columns); wrapped != nil {
+	if wrapped := wrapLast(kept, columns); wrapped != nil {
 		return append(lines, wrapped...)
 	}
-	for i, parts := range fold(rows, columns) {
+	for i, parts := range fold(rows, t.Columns) {
 		if rows[i][0] != "" {
 			lines = append(lines, wrap("", rows[i][0])...)
 		}

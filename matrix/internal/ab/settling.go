@@ -20,7 +20,7 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/session/lookup"
-	"felix/internal/show/display"
+	"felix/internal/show/doc"
 	"felix/internal/small/phrase"
 	"felix/matrix/internal/cmd"
 	"felix/matrix/internal/engine"
@@ -84,13 +84,13 @@ func settleSessions(c *cmd.Console, o *Options) (int, error) {
 }
 
 func reportNothingUnclear(w io.Writer, q *settle.Question) (code int, err error) {
-	screen := display.Screen{Headline: q.Conclusion, Reasons: []string{"nothing was measured: no case is left that pairs could settle"}}
+	reasons := doc.List{"nothing was measured: no case is left that pairs could settle"}
 	if q.Unclear.Worse {
 		code = cmd.ExitFailed
 	} else if why := q.Unclear.AgainstPass(); why != "" {
-		code, screen.Reasons = cmd.ExitCannotJudge, append(screen.Reasons, why)
+		code, reasons = cmd.ExitCannotJudge, append(reasons, why)
 	}
-	_, err = io.WriteString(w, screen.Text(true))
+	_, err = io.WriteString(w, doc.Document{doc.Headline{Text: q.Conclusion}, reasons}.Text(true))
 	return code, err
 }
 

@@ -19,7 +19,7 @@ import (
 	"felix/internal/record/store"
 	"felix/internal/session"
 	"felix/internal/session/builds"
-	"felix/internal/show/display"
+	"felix/internal/show/doc"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 	"felix/matrix/internal/ab"
@@ -229,14 +229,12 @@ const exitClaimNotJudged = 3
 // printAnswer prints whether the claim is reproduced, and both figures. It returns the exit code.
 func (r *reproduction) printAnswer(w io.Writer) (code int) {
 	text, code := r.conclusion()
-	screen := display.Screen{
-		Headline: fmt.Sprintf("%s%s (exit code %d)", text, runrecord.UnequalWarning(r.claimed.Unequal), code),
-		Remarks:  figureRemarks("claimed", r.claimed),
-	}
+	headline := doc.Headline{Text: fmt.Sprintf("%s%s (exit code %d)", text, runrecord.UnequalWarning(r.claimed.Unequal), code)}
+	facts := figureRemarks("claimed", r.claimed)
 	if r.measured != nil {
-		screen.Remarks = append(screen.Remarks, figureRemarks("here", r.measured)...)
+		facts = append(facts, figureRemarks("here", r.measured)...)
 	}
-	fmt.Fprint(w, screen.Text(false)) // Main notices failed writes
+	fmt.Fprint(w, doc.Document{headline, facts}.Text(false)) // Main notices failed writes
 	return code
 }
 
@@ -258,13 +256,13 @@ func (r *reproduction) conclusion() (text string, code int) {
 }
 
 // figureRemarks gives the claimed or the measured figure, and below it the build and the machine.
-func figureRemarks(label string, c *claim.Claim) []display.Remark {
+func figureRemarks(label string, c *claim.Claim) doc.Facts {
 	medians := c.Medians()
 	text := c.Figure()
 	if c.Base != nil && len(medians) == 2 {
 		text = fmt.Sprintf("%s / %s %s: %s / %s", c.Head.Name, c.Base.Name, text, medians[0], medians[1])
 	}
-	return []display.Remark{
+	return doc.Facts{
 		{Label: label, Text: text},
 		{Text: fmt.Sprintf("build %s on %s", buildName(&c.Head.Build), &c.Host)},
 	}

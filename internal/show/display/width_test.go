@@ -30,22 +30,6 @@ func TestWordWiderThanItsColumnStaysWhole(t *testing.T) {
 	}
 }
 
-func TestScreenFoldsBetweenColumns(t *testing.T) {
-	columns := []string{strings.Repeat("a", 30), strings.Repeat("b", 30), "[+100.0, +200.0]", "worse"}
-	s := display.Screen{
-		Headline: "a headline", Chart: []string{strings.Repeat("─", 90)},
-		Table: display.Table{Header: []string{"one", "two", "interval", "finding"}, Rows: []display.Row{{Case: "payload=256", Columns: columns}}},
-	}
-	layOut := func() string { return s.Text(true) }
-	displaytest.WantFit(t, 80, layOut)
-	if narrow := displaytest.At(t, 80, layOut); !strings.Contains(narrow, "\n    [+100.0, +200.0]  worse\n") {
-		t.Errorf("the interval is not whole on a second line:\n%s", narrow)
-	}
-	if wide := displaytest.At(t, 120, layOut); !strings.Contains(wide, "payload=256  "+strings.Join(columns, "  ")) {
-		t.Errorf("the row does not use a wide terminal:\n%s", wide)
-	}
-}
-
 func TestNarrowPageShowsNoLess(t *testing.T) {
 	layOut := func() string {
 		p := display.NewPage(io.Discard)

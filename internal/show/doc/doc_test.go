@@ -16,6 +16,7 @@ import (
 	"golang.org/x/net/html"
 
 	"felix/internal/show/markup"
+	"felix/internal/testkit/displaytest"
 	_ "felix/internal/testkit/hermetic"
 )
 
@@ -64,6 +65,23 @@ func TestAFullScreenKeepsTheFirstItemsOfEachBlock(t *testing.T) {
 	table.Whole = true
 	if got := (Document{Headline{Text: "PASS"}, table}).Text(false); !strings.HasSuffix(got, "row39\n") {
 		t.Errorf("a whole table is cut:\n%s", got)
+	}
+}
+
+func TestAWideTableFoldsBetweenColumns(t *testing.T) {
+	cells := []string{"payload=256", strings.Repeat("a", 30), strings.Repeat("b", 30), "[+100.0, +200.0]", "worse"}
+	table := Table{Columns: []Column{{Heading: "load"}, {Heading: "one"}, {Heading: "two"}, {Heading: "interval"}, {Heading: "finding"}}, Rows: [][]string{cells}}
+	layOut := func() string { return Document{Figure{strings.Repeat("─", 90)}, table}.Text(false) }
+	displaytest.WantFit(t, 80, layOut)
+	if narrow := displaytest.At(t, 80, layOut); !strings.Contains(narrow, "\n    [+100.0, +200.0]  worse\n") {
+		t.Errorf("the interval is not whole on a second line:\n%s", narrow)
+	}
+	if wide := displaytest.At(t, 120, layOut); !strings.Contains(wide, strings.Join(cells, "  ")) {
+		t.Errorf("the row does not use a wide terminal:\n%s", wide)
+	}
+	table.Columns[2].Minor = true
+	if narrow := displaytest.At(t, 80, layOut); !strings.Contains(narrow, strings.Join(slices.Delete(slices.Clone(cells), 2, 3), "  ")) {
+		t.Errorf("the minor column does not make room:\n%s", narrow)
 	}
 }
 

@@ -29,14 +29,19 @@ func (r *Report) Document() doc.Document {
 	for _, c := range r.Comparisons {
 		all = append(all, c.document(r.FailOn))
 	}
+	const mostBesideTable = 3 // headlines, for which a screen cuts the first table short
 	for shown := len(all); ; shown-- {
 		d := slices.Concat(lead, slices.Concat(all[:shown]...))
 		if others := all[shown:]; len(others) > 0 {
-			d = append(d, doc.Headline{Text: phrase.Either(shown > 0, "The other comparisons", "The comparisons")},
-				doc.List(phrase.Each(others, func(d doc.Document) string { return d.Headline().Text })),
+			headlines := phrase.Each(others, func(d doc.Document) string { return d.Headline().Text })
+			title := doc.Headline{Text: phrase.Either(shown > 0, "The other comparisons", "The comparisons")}
+			if len(d) == 0 {
+				title, headlines = others[0].Headline(), headlines[1:]
+			}
+			d = append(d, title, doc.List(headlines), doc.Paragraph("-v has their figures."),
 				doc.Details{Title: "Their figures", Blocks: slices.Concat(others...)})
 		}
-		if d.Fits() || shown == 0 || shown == 1 && len(lead) == 0 {
+		if d.Fits() || shown == 0 || shown == 1 && len(lead) == 0 && len(all)-1 <= mostBesideTable {
 			return d
 		}
 	}

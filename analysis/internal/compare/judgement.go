@@ -8,7 +8,6 @@ import (
 
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/evidence"
-	"felix/internal/judge/speed"
 	"felix/internal/judge/verdict"
 	"felix/internal/small/phrase"
 )
@@ -112,12 +111,7 @@ func (r *Row) raisesDoubt(limit float64, cases int) bool {
 // share is no excuse, because it may as well be that of the build.
 func (r *Row) standsOut(cases int) bool {
 	const rarely = 0.25
-	if cases == 1 || r.FromPairs() || !r.judged() {
-		return true
-	}
-	e := r.sample
-	e.Allowance.Machine, e.Allowance.Bias, e.Allowance.Slack = speed.Share{}, 0, 0
-	return e.Alone().PValue <= rarely/float64(cases-1)
+	return cases == 1 || r.FromPairs() || !r.judged() || r.POfScatter <= rarely/float64(cases-1)
 }
 
 // whyInconclusive says where a regression may hide, or returns "".

@@ -89,7 +89,7 @@ func (s Sample) Variance() float64 { return s.log.variance }
 
 // Estimate returns a cell with the ratio alone.
 func (s Sample) Estimate() Cell {
-	return Cell{Change: s.Change, Design: s.Design, Pairs: s.Pairs, Coverage: math.NaN(), PValue: math.NaN()}
+	return Cell{Change: s.Change, Design: s.Design, Pairs: s.Pairs, Coverage: math.NaN(), PValue: math.NaN(), POfScatter: math.NaN()}
 }
 
 // Alone returns the cell of a figure that shares its risk with no other.
@@ -101,7 +101,7 @@ func (s Sample) At(l Level) Cell {
 	case l.Within > 0:
 		return s.sequential(l, Margins{})
 	case alone && s.Design != Sessions:
-		return s.cell(Level{}, s.ranks, s.Enough, func() float64 { return stat.CentreP(s.logs) })
+		return s.cell(Level{}, s.ranks, s.Enough, func(Allowance) float64 { return stat.CentreP(s.logs) })
 	case alone && !(s.log.degreesOfFreedom > 0):
 		return s.Estimate()
 	case alone:
@@ -111,11 +111,14 @@ func (s Sample) At(l Level) Cell {
 }
 
 // cell asks for p only if the trials are enough.
-func (s Sample) cell(l Level, iv stat.Interval, enough bool, p func() float64) Cell {
+func (s Sample) cell(l Level, iv stat.Interval, enough bool, p func(Allowance) float64) Cell {
 	c := s.Estimate()
 	c.Level, c.Low, c.High, c.Coverage, c.Enough = l, iv.Low, iv.High, iv.Coverage, enough
 	if c.Significant = enough && c.ExcludesOne(); enough {
-		c.PValue = p()
+		c.PValue = p(s.Allowance)
+		if c.POfScatter = c.PValue; s.Design == Sessions {
+			c.POfScatter = p(Allowance{SessionSD: s.Allowance.SessionSD, AssumedSD: s.Allowance.AssumedSD})
+		}
 	}
 	return c
 }
@@ -128,13 +131,13 @@ func (s Sample) student(l Level) Cell {
 		least = stat.Interval{Low: s.Ratio, High: s.Ratio}
 	}
 	low, high := s.log.interval(s.Allowance, l.Risk)
-	return s.cell(l, stat.Interval{Low: min(low, least.Low), High: max(high, least.High), Coverage: 1 - l.Risk}, s.Enough, func() float64 {
+	return s.cell(l, stat.Interval{Low: min(low, least.Low), High: max(high, least.High), Coverage: 1 - l.Risk}, s.Enough, func(a Allowance) float64 {
 		switch {
 		case s.log.centre > 0 && least.Low > 1, s.log.centre < 0 && least.High < 1:
-			return s.log.p(s.Allowance)
+			return s.log.p(a)
 		case s.Design == Sessions:
 			return 1
 		}
-		return max(s.log.p(s.Allowance), stat.CentreP(s.logs), 1-stat.Confidence)
+		return max(s.log.p(a), stat.CentreP(s.logs), 1-stat.Confidence)
 	})
 }

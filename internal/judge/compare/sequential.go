@@ -63,7 +63,7 @@ func (s Sample) sequential(l Level, m Margins) Cell {
 		low, high = math.NaN(), math.NaN()
 	}
 	iv := stat.Interval{Low: math.Exp(low), High: math.Exp(high), Coverage: 1 - l.Within - l.Risk}
-	c := s.cell(l, iv, enough, func() float64 {
+	c := s.cell(l, iv, enough, func(Allowance) float64 {
 		if s.log.centre < 0 {
 			test = test.Mirrored()
 		}

@@ -23,6 +23,8 @@ type Cell struct {
 
 	// PValue is two-sided, and below 1 - Coverage if the cell is Significant. It is NaN without Enough trials.
 	PValue float64
+	// POfScatter is PValue without the allowance for the machine.
+	POfScatter float64
 }
 
 // Swapped returns the cell of base against head.

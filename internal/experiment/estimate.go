@@ -9,14 +9,18 @@ import (
 
 // TimeOf estimates how long steps take, with their pauses and the starts of their servers. The estimate learns from every trial.
 func (x *Experiment) TimeOf(steps ...Step) (total time.Duration) {
-	started := map[*session.Arm]bool{} // the arms whose one server is counted
 	for _, step := range steps {
-		total += x.bareTimeOf(step)
-		for _, t := range step {
-			if x.OneServer && !x.UntimedStart && !started[t.Arm] || !x.OneServer && t.BeginsBlock {
-				total, started[t.Arm] = total+x.session.SetUpTime(t), true
-			}
+		if total += x.bareTimeOf(step); step[0].BeginsBlock || x.OneServer && !x.UntimedStart {
+			total += x.setUpTime(step)
 		}
+	}
+	return total
+}
+
+// setUpTime estimates how long it takes to start and to warm those servers of a step that stay up.
+func (x *Experiment) setUpTime(step Step) (total time.Duration) {
+	for _, t := range step {
+		total += x.session.SetUpTime(t)
 	}
 	return total
 }

@@ -49,6 +49,9 @@ func (x *Experiment) Measure(p Policy) error {
 		err = x.follow(p, d)
 	}
 	x.report(p, Progress{Event: Over})
+	if x.Run != nil {
+		return err
+	}
 	if err = errors.Join(err, x.session.StopServers()); x.opened {
 		err = errors.Join(err, x.end())
 	}
@@ -106,7 +109,7 @@ func (x *Experiment) admits(p Policy, d Decision) bool {
 
 // WarnOfBudget tells the user if the budget has no room for so much more, but only once.
 func (x *Experiment) WarnOfBudget(rest time.Duration) {
-	if !x.warned && !x.HasTimeFor(rest) {
+	if !x.warned && rest > 0 && !x.HasTimeFor(rest) {
 		x.warned = true
 		x.Say(fmt.Sprintf("budget %v may be too short: the trials that are needed take about %s", x.Budget, phrase.About(rest)))
 	}

@@ -83,7 +83,15 @@ func trialOfPair(a *session.Arm, c, pair, block int) session.Trial {
 }
 
 // Latest returns the number of the last pair that a case has completed. It is WarmUpPair or less before the first that counts.
-func (p *Pairs) Latest(done []session.Done, c int) int { return p.open(hadOf(done), c) - 1 }
+func (p *Pairs) Latest(done []session.Done, c int) int {
+	var own []session.Done
+	for i := range done {
+		if done[i].Case == c {
+			own = append(own, done[i])
+		}
+	}
+	return p.open(hadOf(own), c) - 1
+}
 
 // Complete returns the number of complete pairs of all cases, with their warm-up pairs.
 func (p *Pairs) Complete(done []session.Done) (n int) {
@@ -186,22 +194,22 @@ func shuffled(seed, round uint64, n int) []int { return rand.New(rand.NewPCG(see
 // PairTime estimates how long one pair of a case takes, with its share of the start of servers that stay up for a block.
 func (x *Experiment) PairTime(c int) time.Duration {
 	step := x.Pairs.step(c, WarmUpPair+1)
-	total := x.bareTimeOf(step)
-	for _, t := range step {
-		if !x.OneServer {
-			total += x.session.SetUpTime(t) / time.Duration(x.Pairs.blockSize(c))
-		}
+	if x.OneServer {
+		return x.bareTimeOf(step)
 	}
-	return total
+	return x.bareTimeOf(step) + x.setUpTime(step)/time.Duration(x.Pairs.blockSize(c))
 }
 
 // TimeUpTo estimates how long it takes until a case has had the pair last.
-func (x *Experiment) TimeUpTo(c, last int) time.Duration {
+func (x *Experiment) TimeUpTo(c, last int) (total time.Duration) {
 	more := last - x.Pairs.Latest(x.Done(), c)
 	if more <= 0 {
 		return 0
 	}
-	return x.TimeOf(x.Pairs.step(c, last)) - x.bareTimeOf(x.Pairs.step(c, last)) + time.Duration(more)*x.PairTime(c)
+	if x.OneServer {
+		total = x.setUpTime(x.Pairs.step(c, last))
+	}
+	return total + time.Duration(more)*x.PairTime(c)
 }
 
 // NextPairs returns the decision for the result of Pairs.Next.

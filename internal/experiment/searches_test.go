@@ -62,10 +62,10 @@ func TestSearchesInterleave(t *testing.T) {
 func TestSearchesKeepTheirBudget(t *testing.T) {
 	const longestTrial, enoughToConfirm = 8500 * time.Millisecond, 45 * time.Second
 	for _, limits := range []map[string]float64{{"": 3000}, {"a": 3000, "b": 20_000}} {
-		n := time.Duration(len(limits))
+		n := len(limits)
 		for each := 3 * time.Second; each < time.Minute; each += 700 * time.Millisecond {
 			searches, s := searchesOf(limits)
-			s.Budget = n * each
+			s.Budget = time.Duration(n) * each
 			done, open := s.play(t, searches), false
 			for _, search := range searches.Of {
 				found := search.Found(session.TrialsOf(search.Arm, done))
@@ -73,7 +73,7 @@ func TestSearchesKeepTheirBudget(t *testing.T) {
 					t.Errorf("%v in %v: %+v is not confirmed", limits, s.Budget, found)
 				}
 			}
-			if s.took > s.Budget || open && s.took < s.Budget-n*longestTrial {
+			if s.took > s.Budget || open && s.took < s.Budget-time.Duration(n)*longestTrial {
 				t.Errorf("%v in %v: the searches took %v", limits, s.Budget, s.took)
 			}
 		}

@@ -59,12 +59,19 @@ func interval(l experiment.Load) string {
 	return l.Change.Interval()
 }
 
-// table returns a row for each load, with a line break after the last. Samples that show nothing share one.
+// table returns a row for each load, with a line break after the last. Samples that show nothing share one, as do the
+// smallest changes if there are many.
 func table(loads []experiment.Load) string {
 	const wide, widthOfOthers = 100, 56 // columns
+	const mostRows = 16
 	shown := slices.DeleteFunc(slices.Clone(loads), func(l experiment.Load) bool { return l.Sampled && l.Decided })
 	if len(loads) == 0 {
 		return ""
+	}
+	quiet, cut := len(loads)-len(shown), max(0, len(shown)-mostRows)
+	if cut > 0 {
+		slices.SortStableFunc(shown, func(a, b experiment.Load) int { return cmp.Compare(b.Change.Size(), a.Change.Size()) })
+		shown = shown[:mostRows]
 	}
 	values, nameWidth := display.Width() >= wide, display.Width()-widthOfOthers
 	if values {
@@ -84,7 +91,10 @@ func table(loads []experiment.Load) string {
 		row(l.Name, l.Metric.Label(), l.Change.Values(), l.Change.Percent(), interval(l), strconv.Itoa(l.Pairs), phrase.Either(l.Decided, "done", "open"))
 	}
 	_ = w.Flush() // a Builder takes everything
-	if quiet := len(loads) - len(shown); quiet > 0 {
+	if cut > 0 {
+		fmt.Fprintf(&text, "%s a smaller change\n", phrase.Plural(cut, "more load has", "more loads have"))
+	}
+	if quiet > 0 {
 		fmt.Fprintf(&text, "%s no change\n", phrase.Plural(quiet, "more load was sampled, and shows", "more loads were sampled, and show"))
 	}
 	return text.String()

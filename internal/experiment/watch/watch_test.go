@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -83,5 +84,14 @@ func TestTableFitsTheTerminal(t *testing.T) {
 				t.Errorf("want a head, two rows and the samples:\n%s", strings.Join(lines, "\n"))
 			}
 		})
+	}
+}
+
+func TestTableKeepsTheLargestChanges(t *testing.T) {
+	loads := slices.Repeat([]experiment.Load{loadAfter(3)}, 120)
+	loads[100].Name, loads[100].Change.Ratio = "the worst", 2
+	lines := strings.Split(table(loads), "\n")
+	if diff := cmp.Diff([]string{"the worst", "104 more loads have a smaller change"}, []string{lines[1][:9], lines[17]}); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }

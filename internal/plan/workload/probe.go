@@ -23,9 +23,6 @@ const (
 
 var probeTexts = enum.Names[Probe]{"none", "raw", "relay", "echo", "echo-relay"}
 
-// Probes returns all probes except ProbeNone.
-func Probes() []Probe { return []Probe{ProbeRaw, ProbeRelay, ProbeEcho, ProbeEchoRelay} }
-
 // Hops returns the number of connections between a publisher and a subscriber.
 func (v Probe) Hops() int {
 	if v.isDirect() {

@@ -11,7 +11,7 @@ import (
 // Resolving a resolved probe changes nothing. A probe has its own key and survives JSON.
 func TestProbeResolves(t *testing.T) {
 	keys := map[string]bool{}
-	for _, probe := range append(workload.Probes(), workload.ProbeNone) {
+	for _, probe := range []workload.Probe{workload.ProbeNone, workload.ProbeRaw, workload.ProbeRelay, workload.ProbeEcho, workload.ProbeEchoRelay} {
 		for _, transport := range []workload.Transport{workload.TransportQUIC, workload.TransportTLS, workload.TransportTCP} {
 			if probe == workload.ProbeNone && transport != workload.TransportQUIC {
 				continue

@@ -28,7 +28,7 @@ func TestProbes(t *testing.T) {
 		workload.TopologySplit:     {1: {"publisher", "runner", "subscriber"}, 2: {"publisher", "relay", "runner", "subscriber"}},
 		workload.TopologyInprocess: {1: {"all"}, 2: {"all"}},
 	}
-	for _, probe := range workload.Probes() {
+	for _, probe := range []workload.Probe{workload.ProbeRaw, workload.ProbeRelay, workload.ProbeEcho, workload.ProbeEchoRelay} {
 		for _, network := range []workload.Transport{workload.TransportQUIC, workload.TransportTLS, workload.TransportTCP} {
 			for topology, names := range processes {
 				if network != workload.TransportQUIC && topology != workload.TopologyProcesses {

@@ -100,11 +100,9 @@ func (x *Engine) Loads(isOpen func(caseIndex int, name string) bool) (loads []ex
 	v, _ := gate.BaseAndHead(gate.Judge(x.Description, x.Spec, x.Records()))
 	plain, figures := x.plainNames(), v.Figures()
 	for i, name := range x.Arms.ReportedNames() {
-		var shown *verdict.MetricResult // the first, unless another has not passed
+		var shown *verdict.MetricResult
 		for k := range figures {
-			m := &figures[k]
-			speaks := m.Outcome == verdict.Fail || m.Outcome == verdict.Inconclusive
-			if m.Case == name && m.Pairs > 0 && (shown == nil || speaks && gate.Importance(m) > gate.Importance(shown)) {
+			if m := &figures[k]; m.Case == name && m.Pairs > 0 && (shown == nil || weight(m) > weight(shown)) {
 				shown = m
 			}
 		}
@@ -116,4 +114,9 @@ func (x *Engine) Loads(isOpen func(caseIndex int, name string) bool) (loads []ex
 		}
 	}
 	return loads
+}
+
+// weight says which figure of a case is shown: the first that has failed, or else the first that is open, or else the first of all.
+func weight(m *verdict.MetricResult) int {
+	return slices.Index([]verdict.Outcome{verdict.Inconclusive, verdict.Fail}, m.Outcome)
 }

@@ -145,9 +145,13 @@ func TestSearchFindsTheRate(t *testing.T) {
 			AtRate: func(rate float64) workload.PlannedCase { return objective.TrialAt(workload.PlannedCase{Case: c}, rate) },
 		}
 		began := time.Now()
-		search := objective.Search(arm, &c, func(extra time.Duration) bool { return time.Since(began)+extra < budget })
+		search := objective.Search(arm, &c)
 		var done []session.Done
-		for next, more := search.Next(done); more; next, more = search.Next(done) {
+		for time.Since(began) < budget {
+			next, more := search.Next(done, budget-time.Since(began))
+			if !more {
+				break
+			}
 			planned := arm.Grid.Cells[next.Case]
 			if next.Sizes != nil {
 				planned.Sizes = *next.Sizes

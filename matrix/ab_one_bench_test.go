@@ -19,7 +19,7 @@ func TestABUsesOneBench(t *testing.T) {
 
 		bench      = "package main\n\nimport (\n\t\"felix/broker\"\n\t_ \"felix/client\"\n)\n\nfunc main() { broker.Run() }\n"
 		slowClient = "package client\n\nimport \"os\"\n\nfunc init() { os.Setenv(\"FAKE_AB\", \"all:slow\") }\n"
-		grafted    = "bench      head's, which has changed"
+		grafted    = "base was built with the benchmark harness of head"
 		brokers    = "the latencydemo of head measured the broker of each arm"
 	)
 	type files = map[string]string
@@ -64,7 +64,7 @@ func TestABUsesOneBench(t *testing.T) {
 				args = append(args, "head")
 			}
 			for _, args := range [][]string{args, {"ab", "--resume", session, "--no-explain"}} {
-				if code, stdout, stderr := b.call(args...); code != tt.code || !strings.Contains(stdout+stderr, tt.want) {
+				if code, stdout, stderr := b.call(append(args, "-v")...); code != tt.code || !strings.Contains(stdout+stderr, tt.want) {
 					t.Fatalf("%q: exit code %d, want %d and %q:\n%s%s", args, code, tt.code, tt.want, stdout, stderr)
 				}
 			}

@@ -62,7 +62,7 @@ func TestHistoryFailsOnMemory(t *testing.T) {
 	if charts, _ := filepath.Glob("trends/fanout=?-*.svg"); len(charts) != 15 {
 		t.Errorf("want 15 charts: %v", charts)
 	}
-	history("--fail-on 10%", 1, "REGRESSION in 1 of 15", "fanout=5: RSS 100 % higher (50.0 -> 100.0 MB", "in one step from 6")
+	history("--fail-on 10%", 1, "REGRESSION in 1 of 15", "5 subscribers: RSS 100 % higher (50.0 -> 100.0 MB", "in one step from 6")
 	history("--fail-on 10% --format json", 1, `"verdict": "regression"`)
 	history("--fail-on 150%", 0, "NO REGRESSION FOUND")
 	history("--fail-on 10% --last 9", 3, "INCONCLUSIVE", "too few sessions in 15 series")

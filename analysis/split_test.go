@@ -217,7 +217,7 @@ func TestANameStandsForAllItsCases(t *testing.T) {
 				j.add("", fmt.Sprintf("%x", night), trialsOf(256, us))
 				j.add("", fmt.Sprintf("%x", night), trialsOf(4096, 200+float64(night%3)))
 			}
-		}, "history --fail-on 10%", 1, `payload=256`},
+		}, "history --fail-on 10%", 1, `regression: 256 B messages`},
 	} {
 		j := &jobs{t: t, root: t.TempDir()}
 		tt.measure(j)

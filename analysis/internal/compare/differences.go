@@ -73,7 +73,7 @@ func (m *Matched) whyNotJudged(asked unvaried.Obstacles, metrics ...runrecord.Me
 
 // noteUnvaried sets c.Unvaried. The sides must have their names.
 func (c *Comparison) noteUnvaried(matched []Matched) {
-	short := bycase.ShortestNames(phrase.Each(matched, func(m Matched) string { return m.Name }))
+	short := bycase.PlainNames(phrase.Each(matched, func(m Matched) string { return m.Name }))
 	base, head := c.Sides.Words()
 	if c.Paired() && !c.Sides.Named() {
 		base, head = c.Names()

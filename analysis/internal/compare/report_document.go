@@ -197,7 +197,7 @@ func casesOf(rows []*Row) []string {
 }
 
 // caseNames returns the plain names of the loads. If a key does not tell a case from the others, or the compared factor shapes
-// the load, or the grid has its own words for a case, the names are the shortest that tell the cases apart.
+// the load, or the grid has its own words for a case, the cases keep their names.
 func (c *Comparison) caseNames() verdicts.CaseNames {
 	keys, plain := map[string]string{}, !slices.Contains([]string{"payload", "batch", "rate", "load"}, c.Factor)
 	for i := range c.Rows {
@@ -208,11 +208,8 @@ func (c *Comparison) caseNames() verdicts.CaseNames {
 	}
 	cases := casesOf(c.rowsThat(func(*Row) bool { return true }))
 	ofKeys := bycase.PlainNames(phrase.Each(cases, func(name string) string { return keys[name] }))
-	if !plain || len(ofKeys) < len(cases) {
-		return bycase.ShortestNames(cases)
-	}
 	for name, key := range keys {
-		keys[name] = ofKeys[key]
+		keys[name] = phrase.Either(plain && len(ofKeys) == len(cases), ofKeys[key], name)
 	}
 	return keys
 }

@@ -136,7 +136,7 @@ func Orders(session Side) []Order {
 		orders, names = append(orders, o), append(names, g.Name)
 	}
 	if len(groups) > 1 {
-		short := bycase.ShortestNames(names)
+		short := bycase.PlainNames(names)
 		for i := range orders {
 			orders[i].Case = short[names[i]]
 		}

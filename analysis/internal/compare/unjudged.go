@@ -47,9 +47,9 @@ func (c *Comparison) Unjudged() (sentences []string) {
 	var reasons []string
 	cases := map[string][]string{}
 	add := func(name, why string) { reasons, cases[why] = append(reasons, why), append(cases[why], name) }
-	names, unread := bycase.ShortestNames(casesOf(c.rowsThat(func(*Row) bool { return true }))), c.unread() // keys, as the missing cases have
+	names, unread := phrase.Distinct(casesOf(c.rowsThat(func(*Row) bool { return true }))), c.unread() // keys, as the missing cases have
 	for _, r := range c.rowsThat(func(r *Row) bool { return r.Main && r.lacksJudgement() && len(names)+len(c.Missing) > 1 }) {
-		add(cmp.Or(names[r.Case], r.Case), c.whyUnjudged(r))
+		add(r.Case, c.whyUnjudged(r))
 	}
 	for _, m := range c.Missing {
 		if c.Base.has(m.Key) && c.Head.has(m.Key) && !slices.Contains(unread, m.Key) {

@@ -48,7 +48,7 @@ func (r *Report) document() doc.Document {
 	for i := range r.Series {
 		names = append(names, r.Name(&r.Series[i]))
 	}
-	short := bycase.ShortestNames(names)
+	short := bycase.PlainNames(names)
 	for i := range r.Series {
 		s := &r.Series[i]
 		name := short[names[i]]

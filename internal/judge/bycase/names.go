@@ -34,69 +34,6 @@ func ShortNames(names []string) (short []string, shared string) {
 	return short, common.String()
 }
 
-// ShortestNames maps each name of a case to the few settings that tell it from the others. Unlike ShortNames, it also
-// drops a setting that only goes along with another: "payload=256 batch=1" and "payload=4096 batch=64" become
-// "payload=256" and "payload=4096". Each name also keeps what makes its case special. A single name stays whole. The order of
-// the names does not matter.
-func ShortestNames(names []string) map[string]string {
-	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	keys := parseAll(names)
-	shortest := names
-	var kept []string
-	for _, factor := range casekey.FactorsOf(keys...) {
-		with := append(slices.Clip(kept), factor)
-		longer := namesOf(keys, func(k casekey.Key) casekey.Key { return k.Only(with...) })
-		if n := countDistinct(longer); n > 1 && (kept == nil || n > countDistinct(shortest)) {
-			kept, shortest = with, longer
-		}
-	}
-	short, usage := map[string]string{}, usageIn(keys)
-	for i, name := range names {
-		short[name] = shortest[i]
-		if special := usage.specialFactors(keys[i]); len(special) > 0 {
-			short[name] = keys[i].Only(append(special, kept...)...).String()
-		}
-	}
-	return short
-}
-
-// incidentalFactors mostly follow from the rest of a case.
-var incidentalFactors = []string{"load", "acks", "arrival", "awake", "cpus", workload.LoneFactor}
-
-// termUsage counts the keys that have a factor, and those that have it at one level.
-type termUsage struct {
-	keys       int
-	withFactor map[string]int
-	withLevel  map[casekey.Term]int
-}
-
-func usageIn(all []casekey.Key) termUsage {
-	u := termUsage{keys: len(all), withFactor: map[string]int{}, withLevel: map[casekey.Term]int{}}
-	for _, k := range all {
-		for _, factor := range casekey.FactorsOf(k) {
-			if k.Level(factor) != "" {
-				u.withFactor[factor]++
-			}
-		}
-		for i, t := range k {
-			if !slices.Contains(k[:i], t) {
-				u.withLevel[t]++
-			}
-		}
-	}
-	return u
-}
-
-// specialFactors returns those of k that at most half of the keys have, such as publishers, and those whose level k alone has among several.
-func (u termUsage) specialFactors(k casekey.Key) (special []string) {
-	for _, t := range withoutDefaults(k).Without(incidentalFactors...) {
-		if !t.Bare && 2*u.withFactor[t.Factor] <= u.keys || u.withLevel[t] == 1 && u.keys > 2 {
-			special = append(special, t.Factor)
-		}
-	}
-	return special
-}
-
 func parseAll(names []string) (keys []casekey.Key) {
 	for _, name := range names {
 		keys = append(keys, casekey.ParseKey(name))

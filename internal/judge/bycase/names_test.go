@@ -2,11 +2,8 @@ package bycase_test
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/judge/bycase"
 )
@@ -28,21 +25,5 @@ func TestShortNamesHaveTheSystem(t *testing.T) {
 	got, _ := bycase.ShortNames([]string{"payload=256 fanout=1 system=felix", "payload=256 fanout=10 system=nats", "payload=1024 fanout=1 rate=2000 system=jetstream"})
 	if want := []string{"system=felix", "fanout=10 system=nats", "payload=1024 rate=2000 system=jetstream"}; !slices.Equal(got, want) {
 		t.Errorf("names %q, want %q", got, want)
-	}
-}
-
-func TestShortestNamesKeepWhatIsSpecial(t *testing.T) {
-	for _, want := range []map[string]string{
-		{"payload=256 batch=1": "payload=256 batch=1"},
-		{"payload=256 batch=1 awake=on": "payload=256", "payload=4096 batch=64": "payload=4096"},
-		{
-			"payload=256 batch=1 load=closed acks=per_message":          "payload=256 load=closed",
-			"payload=256 batch=1 load=saturate acks=none publishers=50": "payload=256 load=saturate publishers=50",
-			"payload=64 batch=500 load=saturate acks=none":              "payload=64 batch=500 load=saturate",
-		},
-	} {
-		if diff := cmp.Diff(want, bycase.ShortestNames(slices.Collect(maps.Keys(want)))); diff != "" {
-			t.Errorf("(-want +got):\n%s", diff)
-		}
 	}
 }

@@ -24,7 +24,9 @@ func PlainNames(keys []string) map[string]string {
 	}
 	parts := make([][]string, len(keys))
 	for i, k := range parsed {
-		if parts[i] = firstParts(k, shared); len(parts[i]) == 0 {
+		if slices.ContainsFunc(k, func(t casekey.Term) bool { return t.Bare }) { // somebody has named the case
+			parts[i] = []string{keys[i]}
+		} else if parts[i] = firstParts(k, shared); len(parts[i]) == 0 {
 			parts[i] = plainTerms(k)
 		}
 	}
@@ -102,11 +104,11 @@ func firstParts(k, shared casekey.Key) []string {
 			return append([]string{strings.Replace(s.words, "#", terms[0].Level, 1)}, plainTerms(always)...)
 		}
 	}
-	size := plainSize(cmp.Or(k.Level("payload"), strconv.Itoa(workload.DefaultPayload)))
+	size := plainSize(k.Level("payload")) // "" in a name that has only what varies
 	var shape []string
 	switch batch := k.Level("batch"); {
 	case batch != "" && batch != "1":
-		shape = []string{"batches of " + size}
+		shape = []string{"batches of " + cmp.Or(size, batch)}
 	case k.Level(workload.LoneFactor) != "":
 		shape = []string{"lone messages"}
 	case k.Level("rate") != "":

@@ -59,8 +59,9 @@ func TestPlainNames(t *testing.T) {
 			"probe=raw payload=256 batch=1" + lone:      "lone messages, probe=raw",
 			"system=nats payload=256 batch=8 acks=none": "batches of 256 B, system=nats",
 		},
+		"names without a size":       {"batch=64": "batches of 64", "fanout=5": "5 subscribers"},
 		"two spellings of a default": {"payload=64": "payload=64", "payload=64 streams=1": "payload=64 streams=1"},
-		"no key":                     {"first": "first", "second": "second"},
+		"no key":                     {"latency 256 B": "latency 256 B", "second": "second"},
 	} {
 		if diff := cmp.Diff(want, bycase.PlainNames(slices.Collect(maps.Keys(want)))); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", why, diff)

@@ -84,7 +84,7 @@ func text(t *testing.T, x *explain.Explanation) string {
 			t.Errorf("wider than 100 columns: %s", line)
 		}
 	}
-	return strings.NewReplacer("\\\n"+strings.Repeat(" ", 13), "", "\n"+strings.Repeat(" ", 13), " ", "\\\n", "").Replace(b.String()) // unwrapped
+	return strings.NewReplacer("\\\n"+strings.Repeat(" ", 13), "", "\n"+strings.Repeat(" ", 11), " ", "\\\n", "").Replace(b.String()) // unwrapped
 }
 
 // A stage that takes longer must come first, whatever the noise. The explanation must say whether the broker computes or

@@ -51,7 +51,7 @@ func Paragraphs(x *explain.Explanation) []Paragraph {
 
 // unvariedParagraph names what differs in any case although the user has not varied it.
 func unvariedParagraph(x *explain.Explanation) Paragraph {
-	short := bycase.ShortestNames(phrase.Each(x.Cases, func(c explain.Case) string { return c.Name }))
+	short := bycase.PlainNames(phrase.Each(x.Cases, func(c explain.Case) string { return c.Name }))
 	var all unvaried.Differences
 	for i := range x.Cases {
 		c := x.Named(i)
@@ -124,7 +124,7 @@ func summaryParagraphs(x *explain.Explanation) []Paragraph {
 	for i := range x.Cases {
 		names = append(names, x.Cases[i].Name)
 	}
-	short := bycase.ShortestNames(names)
+	short := bycase.PlainNames(names)
 	var paragraphs []Paragraph
 	for i := 1; i < len(x.Cases); i++ {
 		if c := x.Named(i); c.Explained() {

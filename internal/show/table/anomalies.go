@@ -1,7 +1,6 @@
 package table
 
 import (
-	"cmp"
 	"slices"
 
 	"felix/internal/judge/bycase"
@@ -16,13 +15,13 @@ func (t Table) allowedAnomalies() (lines []string) {
 	var names []string
 	for i := range t.Cases {
 		c := &t.Cases[i]
-		name := c.Qualify(cmp.Or(t.Names[c.Key], c.Key))
+		name := c.Qualify(c.Key)
 		if c.Arm != "" {
 			name += " arm=" + c.Arm
 		}
 		names = append(names, name)
 	}
-	short := bycase.ShortestNames(names)
+	short := bycase.PlainNames(names)
 	var reordering []string
 	var reordered evidence.Trials
 	for i := range t.Cases {

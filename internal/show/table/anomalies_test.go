@@ -19,7 +19,7 @@ func TestCasesThatOnlyReorderShareALine(t *testing.T) {
 	}
 	got := Table{Cases: bycase.Group([]*runrecord.Record{trial(64, 0), trial(128, 0), trial(512, 100)})}.allowedAnomalies()
 	want := []string{
-		"in valid trials of payload=512: lost 100 of 1000 (10 %), reordered 500 of 1000 (50 %)",
+		"in valid trials of lone messages, 512 B: lost 100 of 1000 (10 %), reordered 500 of 1000 (50 %)",
 		"in valid trials of 2 cases: reordered 1000 of 2000 (50 %)",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {

@@ -83,7 +83,7 @@ func (c *Beside) Ratio(m runrecord.Metric) compare.Sample {
 // Figure returns Ratio in place of a median. Its N counts pairs. With joints, it is the ratio to the base from which they lead to
 // that of c, and a joint that lacks the metric counts as no change.
 func (c *Beside) Figure(m runrecord.Metric, joints ...Link) bycase.Figure {
-	e := c.Ratio(m).Alone()
+	e := c.Ratio(m).ByItself()
 	f := bycase.Figure{
 		Metric: m, N: e.Pairs, Median: e.Ratio, Low: e.Low, High: e.High, Coverage: e.Coverage, Worst: math.NaN(), Spread: math.NaN(),
 		Reported: e.Pairs > 0 && c.Head.Figure(m).Reported,

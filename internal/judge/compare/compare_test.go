@@ -26,7 +26,7 @@ func TestIntervalAtPEndsAtEquality(t *testing.T) {
 		"slower wake-ups":  allowing(low, high, compare.Allowance{SessionSD: 0.1, Bias: 0.1, Machine: speed.Share{Most: 0.2}}),
 		"a faster machine": allowing(high, low, compare.Allowance{SessionSD: 0.1, Machine: speed.Share{Least: -0.3, Most: 0.1}}),
 	} {
-		c := s.At(compare.Level{Risk: s.Alone().PValue})
+		c := s.At(compare.Level{Risk: s.ByItself().PValue})
 		if diff := cmp.Diff(0.0, min(math.Abs(c.Low-1), math.Abs(c.High-1)), cmpopts.EquateApprox(0, 1e-6)); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}

@@ -92,8 +92,8 @@ func (s Sample) Estimate() Cell {
 	return Cell{Change: s.Change, Design: s.Design, Pairs: s.Pairs, Coverage: math.NaN(), PValue: math.NaN(), POfScatter: math.NaN()}
 }
 
-// Alone returns the cell of a figure that shares its risk with no other.
-func (s Sample) Alone() Cell { return s.At(Level{}) }
+// ByItself returns the cell of a figure that shares its risk with no other.
+func (s Sample) ByItself() Cell { return s.At(Level{}) }
 
 // At is Build for one figure whose level is known. Without Enough trials, only a sequential level makes a difference.
 func (s Sample) At(l Level) Cell {

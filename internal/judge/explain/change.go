@@ -74,7 +74,7 @@ func (c Change) MarshalJSON() ([]byte, error) { return json.Marshal(c.asJSON()) 
 // changeOf estimates the change of q. It is not significant until the caller passes the changes of all quantities to setFindings.
 func changeOf(q quantity, s *sample) Change {
 	c := Change{Name: q.name, At: q.at, Unit: q.unit, N: s.n(), sample: s.ratio(q), quantity: q, Apart: s.ofSessions}
-	c.Cell = c.sample.Alone()
+	c.Cell = c.sample.ByItself()
 	c.Significant, c.raised, c.orders = false, c.AsMeasured, orders(s.paired, len(s.base), len(s.head))
 
 	const minHalfWidth = 1e-4 // a count that is equal in every trial has an interval of width 0

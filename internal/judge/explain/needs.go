@@ -82,7 +82,7 @@ func (t *Trials) needs() (needs []Need) {
 			n.Needed = new(true)
 		default:
 			if left := ofPairs(worst, a.base, a.head); left.Pairs > 0 {
-				n.Left, n.Label, n.Needed = left.Alone(), t.Case.Label(worst), new(left.Centre()/full < 0.5)
+				n.Left, n.Label, n.Needed = left.ByItself(), t.Case.Label(worst), new(left.Centre()/full < 0.5)
 			}
 		}
 		needs = append(needs, n)

@@ -46,7 +46,7 @@ func (d *divider) rise(valueOf func(*runrecord.Record) float64) float64 {
 	if s.n() == 0 {
 		return 0
 	}
-	if e := s.ratio(quantity{at: wholeMachine, kind: Work}).Alone(); s.ofSessions && e.Enough && !e.Significant {
+	if e := s.ratio(quantity{at: wholeMachine, kind: Work}).ByItself(); s.ofSessions && e.Enough && !e.Significant {
 		return 0
 	}
 	if shift, interval := compare.Difference(s.base, s.head, s.paired); d.sign*interval.Low > 0 && d.sign*interval.High > 0 {

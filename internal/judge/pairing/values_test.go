@@ -50,7 +50,7 @@ func TestEstimate(t *testing.T) {
 	}
 	_, want, _ := stat.HodgesLehmann(v.Changes(), 0.95)
 	for _, v.Inverted = range []bool{false, true} {
-		e := v.Sample(compare.Pairs).Alone()
+		e := v.Sample(compare.Pairs).ByItself()
 		got := []float64{e.Ratio, e.Low, e.High, e.Base, e.Head, e.Coverage}
 		if !e.Enough || !slices.EqualFunc(got, []float64{2, 1.8, 2.2, 10, 20, want.Coverage}, near) || (v.Changes()[0] < 0) != v.Inverted {
 			t.Errorf("inverted %t: %+v from %v, want 2 [1.8, 2.2] with coverage %v", v.Inverted, e, v.Changes(), want.Coverage)

@@ -168,7 +168,7 @@ func (r *Ranking) decide(p *Pair, first, second sample) {
 // roundsNeeded estimates the even number of rounds that tell two servers apart if their gaps go on as they have begun. It is 0
 // if the gaps hint at no difference beyond the margin, or at one that even a gate would give up on.
 func (r *Ranking) roundsNeeded(gaps []float64) int {
-	e := compare.OfPairs(compare.Pairs, gaps).Alone()
+	e := compare.OfPairs(compare.Pairs, gaps).ByItself()
 	beyond := math.Log(e.Ratio) - math.Log1p(r.Margin().Fail)
 	likely := stat.LikelyPairs(beyond, stat.StandardDeviation(gaps), r.Spec.Alpha/float64(r.Tests()))
 	if e.Low <= 1 || likely > verdict.DefaultMaxPairs {

@@ -110,7 +110,7 @@ func (s series) compare(m runrecord.Metric, risk float64) compare.Cell {
 
 // asMeasured returns the comparison of a number of pairs that was fixed beforehand.
 func (s series) asMeasured(m runrecord.Metric) compare.Cell {
-	return sampleOf(pairing.Read(s, m.Value), m).Alone()
+	return sampleOf(pairing.Read(s, m.Value), m).ByItself()
 }
 
 func sampleOf(v pairing.Values, m runrecord.Metric) compare.Sample {

@@ -120,7 +120,7 @@ func testLimit(l *absolute.Limit, e *examinedCase, values *pairing.Values) Limit
 		}
 		return limitedValue(l)(r)
 	})
-	c, test := values.Sample(compare.Pairs).Alone(), tested.Sample(compare.Pairs)
+	c, test := values.Sample(compare.Pairs).ByItself(), tested.Sample(compare.Pairs)
 	pBeyond := test.PWorse(0)
 	if incomplete > 0 { // such a trial has no size
 		pBeyond = test.PNotBetter(0)

@@ -86,7 +86,7 @@ func table(loads []experiment.Load) string {
 		}
 		fmt.Fprintln(w, strings.Join(append(cells, rest...), "\t"))
 	}
-	row("load", "figure", "base -> head", "change", "95 % interval", "n", "")
+	row("load", "figure", "base -> head", "change", "interval", "n", "")
 	for _, l := range shown {
 		row(l.Name, l.Metric.Label(), l.Change.Values(), l.Change.Percent(), interval(l), strconv.Itoa(l.Pairs), phrase.Either(l.Decided, "done", "open"))
 	}

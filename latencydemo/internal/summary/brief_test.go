@@ -227,7 +227,7 @@ func TestADisturbanceIsToldOnce(t *testing.T) {
 	heavy := func(r *runrecord.Record) { r.Host.Noise = noiseOf("contaminated", 0.4, 0) }
 	late := func(r *runrecord.Record) {
 		casetest.ObscureP99(r)
-		r.Warn(finding.CodeOwnDelays.Warning("own delays: the bench was late"))
+		r.Warn(finding.CodeOwnDelays.Warning("the bench was late"))
 	}
 	onlyAcks := func(r *runrecord.Record) { r.OwnDelays = &runrecord.OwnDelays{AckRTT: r.OwnDelays.EndToEnd} }
 	others := func(r *runrecord.Record) { r.Bottleneck = &runrecord.Bottleneck{Code: runrecord.BottleneckOthers} }

@@ -73,7 +73,7 @@ func (j *judgement) warnIfObscured(own runrecord.OwnDelays) {
 		code, who = finding.CodeSharedDelays, "the process of both bench and broker"
 	}
 	longest := recorder.LongestDelay(j.CountedDelays)
-	j.Warn(code, "own delays: %s was late %s, for %s in all; the longest: process %q %s for %s. Do not judge the server by %s",
+	j.Warn(code, "%s was late %s, for %s in all; the longest: process %q %s for %s. Do not judge the server by %s",
 		who, phrase.Count(count, "time"), phrase.Duration(totalNs), longest.Process, runrecord.DelayWords(string(longest.Cause)),
 		phrase.Duration(longest.LongestNs), strings.Join(labels, ", "))
 }

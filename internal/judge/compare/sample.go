@@ -99,7 +99,7 @@ func (s Sample) ByItself() Cell { return s.At(Level{}) }
 func (s Sample) At(l Level) Cell {
 	switch alone := l.Risk == 0 || !s.Enough; {
 	case l.Within > 0:
-		return s.sequential(l, Margins{})
+		return s.Sequential(l, Margins{})
 	case alone && s.Design != Sessions:
 		return s.cell(Level{}, s.ranks, s.Enough, func(Allowance) float64 { return stat.CentreP(s.logs) })
 	case alone && !(s.log.degreesOfFreedom > 0):

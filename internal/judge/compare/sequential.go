@@ -34,13 +34,14 @@ func (s Sample) LeastHarm(level float64) float64 { return s.test().LowerBound(le
 type Margins struct {
 	ExceededAt float64 // the level at which the change is shown to exceed the fail margin, or 0
 	Open       float64 // otherwise that margin, as a share. Its test is stricter than the interval, and has not ruled it out
+	Doubtful   bool    // the values may be wrong in a way that only that test allows for, so the interval gives no finding
 
 	// Quieter is a second measure of the harm to a rate, which decides on a pass. Kept is the ratio that such a pass has ruled out.
 	Quieter *Sample
 	Kept    float64
 }
 
-// sequential gives the interval that holds although the data have chosen the moment to stop. With too few pairs there is none.
+// Sequential gives the interval that holds although the data have chosen the moment to stop. With too few pairs there is none.
 //
 // A gate makes two kinds of claim. That a change stays within a bound needs only l.Within, because a pass needs all such claims at
 // once. That there is a change needs l.Risk, which is corrected for the number of figures. So the end that faces away from 1 has the
@@ -48,7 +49,7 @@ type Margins struct {
 // a chance of at most their sum.
 //
 // Source: Hsu, Hwang, Liu and Ruberg, Confidence intervals associated with tests for bioequivalence, Biometrika 81 (1994).
-func (s Sample) sequential(l Level, m Margins) Cell {
+func (s Sample) Sequential(l Level, m Margins) Cell {
 	test := stat.NewSequence(s.logs)
 	upperEnd := func(t stat.Sequence, estimate float64) float64 {
 		end := max(0, t.UpperBound(l.Within))
@@ -75,7 +76,7 @@ func (s Sample) sequential(l Level, m Margins) Cell {
 	if m.Open > 0 {
 		c.Low, c.High = min(c.Low, 1+m.Open), max(c.High, 1/(1+m.Open))
 	}
-	c.Significant = c.Significant || m.ExceededAt > 0
+	c.Significant = c.Significant && !m.Doubtful || m.ExceededAt > 0
 	return c
 }
 

@@ -106,7 +106,7 @@ func Build(m Method, figures []Figure) Table {
 		case f.Tested != nil:
 			t.Cells[i] = *f.Tested
 		case m.Sequential:
-			t.Cells[i] = f.sequential(levels[i], f.Margins)
+			t.Cells[i] = f.Sequential(levels[i], f.Margins)
 		default:
 			t.Cells[i] = f.At(levels[i])
 		}

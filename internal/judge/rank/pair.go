@@ -139,8 +139,11 @@ func (r *Ranking) comparePairs() {
 		if apart && raw[2*i] > 0 { // Holm's method has demanded less of it
 			level = r.Spec.Alpha * raw[2*i] / corrected[2*i]
 		}
-		p.Cell, p.P = s.At(compare.Level{Within: r.Spec.Alpha, Risk: level}), verdict.Number(corrected[2*i])
-		p.Significant = apart || p.Significant && !r.Servers[p.second].Main.Obscured
+		shown := compare.Margins{Doubtful: r.Servers[p.second].Main.Obscured}
+		if apart {
+			shown.ExceededAt = level
+		}
+		p.Cell, p.P = s.Sequential(compare.Level{Within: r.Spec.Alpha, Risk: level}, shown), verdict.Number(corrected[2*i])
 		r.decide(p, first, second)
 	}
 }

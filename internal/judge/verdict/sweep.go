@@ -133,8 +133,11 @@ func follow(s *Spec, total *pairedValues, commits []SweptCommit, armCase *pairin
 		if others*r.sample.PWorse(math.Log1p(r.FailMargin)) <= s.Alpha {
 			r.Outcome, r.Improved = Fail, false
 		}
-		r.Cell = r.finalSample().At(compare.Level{Within: s.Alpha, Risk: s.Alpha / others})
-		r.Significant = r.Significant || r.ExceedsMargin()
+		level, shown := compare.Level{Within: s.Alpha, Risk: s.Alpha / others}, compare.Margins{}
+		if r.ExceedsMargin() {
+			shown.ExceededAt = level.Risk
+		}
+		r.Cell = r.finalSample().Sequential(level, shown)
 		return change
 	}
 	var gaps []gap

@@ -60,7 +60,7 @@ func TestCapacity(t *testing.T) {
 	}
 	soft, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	capacity.Run(cli.Stops{Soft: soft, Hard: t.Context()}, []string{"--resume", dir}, io.Discard, cancelAt{"session " + dir, cancel})
+	capacity.Run(cli.Stops{Soft: soft, Hard: t.Context()}, []string{"--resume", dir}, io.Discard, cancelAt{"session    " + dir, cancel})
 	if kept, err := store.ReadCapacity(&store.Session{Dir: dir}); err != nil || kept != nil {
 		t.Errorf("after an interrupted search the session keeps %+v, %v", kept, err)
 	}

@@ -16,12 +16,12 @@ import (
 // benchmark itself. Each entry includes the packages below it. Together they cover all that
 // latencydemo links, except the system under test.
 var benchPackages = []string{
-	"internal/build", "internal/cli", "internal/machine", "internal/plan", "internal/record", "internal/session", "internal/small",
+	"internal/build", "internal/cli", "internal/experiment", "internal/machine", "internal/plan", "internal/record", "internal/session", "internal/small",
 	"latencydemo", "presets",
-	"internal/judge/absolute", "internal/judge/bycase", "internal/judge/causes", "internal/judge/contrast",
-	"internal/judge/effect", "internal/judge/estimate", "internal/judge/evidence", "internal/judge/suspect", "internal/judge/unvaried",
+	"internal/judge/absolute", "internal/judge/bycase", "internal/judge/causes", "internal/judge/compare", "internal/judge/contrast",
+	"internal/judge/effect", "internal/judge/evidence", "internal/judge/suspect", "internal/judge/unvaried",
 	"internal/judge/pairing", "internal/judge/proviso", "internal/judge/speed", "internal/judge/stat",
-	"internal/show/display", "internal/show/explained/episodetext", "internal/show/markup", "internal/show/runkind",
+	"internal/show/display", "internal/show/doc", "internal/show/explained/episodetext", "internal/show/markup", "internal/show/runkind",
 }
 
 // benchDigestOf returns a SHA-256, in hex, of the benchPackages under root. It covers the paths and

@@ -330,14 +330,11 @@ func TestCanaryFails(t *testing.T) {
 	b := newBench(t, "FAKE_AB=none")
 	dir := filepath.Join(b.dir, "s")
 	code, stdout, stderr := b.ab("aa", "--canary", "20%", "--base", executable(t), "--gate", b.gateFile(""), "--session-dir", dir)
-	if code != 1 || !strings.Contains(stdout, "canary     head was slowed by 20 %") {
+	if code != 1 || !strings.Contains(stdout, "- head was slowed by 20 %") {
 		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
 	}
-	for _, want := range []string{"slower: payload=4096: delivered is", "slower: payload=256: p50 is"} {
-		if !strings.Contains(stdout, want) {
-			t.Errorf("%s does not fail:\n%s", want, stdout)
-		}
-	}
+	wantMatch(t, stdout, `\nlone messages +p50 .* FAIL\n`)
+	wantMatch(t, stdout, `\nbatches of 4 KiB +delivered .* FAIL\n`)
 }
 
 // If the arms cannot be judged, the exit code is 2. One line says why, and a hint says what to do.

@@ -14,6 +14,7 @@ import (
 	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 )
 
@@ -173,17 +174,24 @@ func trialNotes(trials []armTrial) (notes []Reason) {
 				affected++
 			}
 		}
-		if affected > 0 {
+		if affected > 0 && (warning.unless == nil || !warning.unless(trials)) {
 			notes = append(notes, Reason{Code: warning.code}.Saying("%d of %d trials %s", affected, len(trials), warning.text))
 		}
 	}
 	return notes
 }
 
+// shareBench reports whether one and the same program has measured all trials.
+func shareBench(trials []armTrial) bool {
+	sums := phrase.Distinct(phrase.Each(trials, func(t armTrial) string { return optional.OrZero(cmp.Or(t.BenchBuild, &t.Build).BinarySHA256) }))
+	return len(sums) == 1 && sums[0] != ""
+}
+
 // trialWarnings lists the conditions that make a valid trial less trustworthy, in the order of the notes.
 var trialWarnings = []struct {
 	text      string // continues "3 of 24 trials ..."
 	appliesTo func(armTrial) bool
+	unless    func([]armTrial) bool // may be nil
 	code      Code
 }{
 	{
@@ -193,6 +201,7 @@ var trialWarnings = []struct {
 	{
 		text:      "do not record the version of the benchmark harness",
 		appliesTo: func(t armTrial) bool { return t.Build.BenchDigest == nil },
+		unless:    shareBench,
 	},
 	{
 		text:      "ran while other programs used the machine",

@@ -166,8 +166,8 @@ func (x *Engine) plainNames() []string {
 
 // nameOfTrial returns what the progress calls the case of a trial.
 func (x *Engine) nameOfTrial(t session.Trial) string {
-	if len(t.Arm.Grid.Cells) != len(x.Arms[0].Grid.Cells) { // the case is none of the comparison
-		return t.GridCase().Name
+	if !slices.ContainsFunc(x.Arms, func(a *Arm) bool { return a.Grid == t.Arm.Grid }) { // an explanation has taken something out of it
+		return "the reduced load"
 	}
 	return x.plainNames()[t.Case]
 }

@@ -297,5 +297,5 @@ func (x *Engine) measureWithout(caseIndex int, ingredient *crowded.Ingredient) e
 		arms = append(arms, &reduced.Arm)
 	}
 	return measureAside(x.Experiment.Aside(gate.AblationFile(ingredient), arms), experiment.Paired{Last: ablatedPairs - 1},
-		fmt.Sprintf("measuring %s without %s, in %d pairs", arms[0].Grid.Cells[0].Name, ingredient.Name, ablatedPairs))
+		fmt.Sprintf("measuring %s without %s, in %d pairs", x.plainNames()[caseIndex], ingredient.Name, ablatedPairs))
 }

@@ -61,7 +61,7 @@ func (g *Gate) Rest(*experiment.Experiment) time.Duration {
 	switch {
 	case g.x.Description != nil && g.x.Description.SameCode():
 		return 0
-	case g.rest != nil:
+	case g.rest != nil && (g.x.Within == 0 || g.x.latestPair() >= g.x.FewestPairs()): // fewer do not tell how many a goal takes
 		return g.rest.Time
 	case g.x.AllPairs:
 		return g.x.timeUpTo(g.x.Pairs)

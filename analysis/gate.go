@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -151,9 +150,10 @@ func writeAnnotation(w io.Writer, r gate.Result, d doc.Document) error {
 // exit code 3 be green only with a warning.
 func annotationLevel(r gate.Result) string {
 	outcome, _ := r.Why()
+	ends, hasEnds := gate.BaseAndHead(r)
 	switch {
-	case slices.ContainsFunc(r.Evidence(), func(f verdict.Fault) bool { return f.Head > 0 && f.Metric == "" && f.Shares == nil }):
-		return "error" // noise can make one trial slow, but it loses no message
+	case r.Evidence().BreakHead(), hasEnds && ends.LooksWorse:
+		return "error"
 	case outcome == verdict.Pass:
 		return "notice"
 	case outcome == verdict.Inconclusive && r.ExitCode() != exitRegression:

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
 	"felix/internal/judge/gate"
@@ -21,6 +22,19 @@ func TestFaultOfHeadIsAnError(t *testing.T) {
 			if got := annotationLevel(r); got != want {
 				t.Errorf("%T with %+v: %s, want %s", r, faults, got, want)
 			}
+		}
+	}
+}
+
+func TestFigureThatLooksWorseIsAnError(t *testing.T) {
+	for want, looksWorse := range map[string]bool{"error": true, "warning": false} {
+		r := gate.TwoArms{Verdict: &verdict.Verdict{Outcome: verdict.Inconclusive, LooksWorse: looksWorse}}
+		if got := annotationLevel(r); got != want {
+			t.Errorf("looks worse %v: %s, want %s", looksWorse, got, want)
+		}
+		var text strings.Builder // by which the action tells it from a fault
+		if err := writeResult(&text, r, nil, newFormatFlag("json"), false); err != nil || strings.Contains(text.String(), `"looks_worse": true`) != looksWorse {
+			t.Errorf("looks worse %v: %v\n%s", looksWorse, err, &text)
 		}
 	}
 }

@@ -1,11 +1,12 @@
 # Judges the head of a pull request against the commit that it started from.
 # A runner of your own needs version 2.327.1 or later, because the actions use Node 24.
 #
-# The job is red after the exit codes 1 and 2, and after 3 if head had a fault. Any other 3 only warns, because people learn to
-# ignore a red that comes from noise.
+# The job is red after the exit codes 1 and 2, and after 3 if head had a fault, or if a figure looks worse and the gate file does
+# not set on_inconclusive. Any other 3 only warns, because people learn to ignore a red that comes from noise.
 #
 # - It runs the code of the pull request, so never trigger it with pull_request_target.
-# - The gate file comes from the target branch, so merge a waiver before the change that needs it.
+# - The gate file comes from the target branch, so merge a waiver before the change that needs it. Or set the label
+#   accept-regression, which counts for one commit. Never skip the job for other labels, because a skipped job counts as green.
 # - The noise floor comes from the last good A/A of nightly.yml. GitHub's hosted runners are machines of many kinds, so only a
 #   runner of your own uses it.
 # - The verdict goes to a comment that the next push replaces, also if it cannot be judged. So give each copy of the job its own
@@ -14,6 +15,7 @@ name: performance gate
 
 on:
   pull_request:
+    types: [opened, synchronize, reopened, labeled]
 
 permissions:
   contents: read
@@ -63,16 +65,30 @@ jobs:
             break
           done
 
+      - id: accept
+        name: Check the label
+        if: contains(github.event.pull_request.labels.*.name, 'accept-regression')
+        run: scripts/gate-action/accept
+        env:
+          GH_TOKEN: ${{ github.token }}
+          LABEL: accept-regression
+          EVENT: ${{ github.event_name }}/${{ github.event.action }}
+          EVENT_LABEL: ${{ github.event.label.name }}
+          SENDER: ${{ github.event.sender.login }}
+          COMMIT: ${{ github.event.pull_request.head.sha }}
+
       - name: Gate
+        env:
+          ACCEPTED: ${{ steps.accept.outputs.reason }}
         run: |
           code=0
           scripts/task perf:gate -- --gate "$RUNNER_TEMP/gate.yml" ${FLOOR:+--noise-floor "$FLOOR"} \
-            --markdown "$GITHUB_STEP_SUMMARY" || code=$?
+            ${ACCEPTED:+--accept "$ACCEPTED"} --markdown "$GITHUB_STEP_SUMMARY" || code=$?
           scripts/build ./analysis
           .bin/analysis gate --format github | tee "$RUNNER_TEMP/annotations" || true
           .bin/analysis gate --format comment > "$RUNNER_TEMP/comment.md" || true
-          # Noise is a warning. A fault of head is an error, also if base may have it too.
-          if [ "$code" -eq 3 ] && grep -q '^::warning' "$RUNNER_TEMP/annotations"; then
+          # Noise is a warning. A figure that looks worse is an error, and so is a fault of head. The label needs a pass.
+          if [ "$code" -eq 3 ] && [ -z "$ACCEPTED" ] && grep -q '^::warning' "$RUNNER_TEMP/annotations"; then
             code=0
           fi
           exit "$code"

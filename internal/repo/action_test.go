@@ -188,8 +188,9 @@ done
 exit "${CODE:-0}"
 `
 
-// echoAnalysis stands in for analysis. It prints an annotation of the level $LEVEL.
+// echoAnalysis stands in for analysis. It prints an annotation of the level $LEVEL, or $JSON.
 const echoAnalysis = `#!/bin/sh
+[ "$3" != json ] || exec echo "$JSON"
 echo "::${LEVEL:-warning} annotations"
 `
 
@@ -206,6 +207,7 @@ func TestActionGate(t *testing.T) {
 	oldPull := func(file string) []string {
 		return append(before("fork"), "GATE_HEAD="+o.id("two"), "GATE_TARGET_BRANCH=main", "GATE_FILE="+file)
 	}
+	accepted := func(env ...string) []string { return append(env, "GATE_ACCEPTED=by a label") }
 	const text = `echo "$(false)" '*' ` + "`false`; a\nb"
 
 	for _, tt := range []struct {
@@ -238,6 +240,12 @@ func TestActionGate(t *testing.T) {
 		{"regression", "tip", []string{"CODE=1"}, 1, "regression", "annotations"},
 		{"inconclusive", "tip", []string{"CODE=3"}, 0, "inconclusive", "annotations"},
 		{"a fault of head", "tip", []string{"CODE=3", "LEVEL=error"}, 3, "fault", "::error"},
+		{"undecided, and looks worse", "tip", []string{"CODE=3", "LEVEL=error", `JSON={"looks_worse": true}`}, 3, "looks-worse", "on_inconclusive"},
+		{"accepted", "tip", accepted("CODE=0"), 0, "accepted", "<--accept><by a label>"},
+		{"accepted, but head is to blame", "tip", accepted("CODE=1"), 1, "regression", ""},
+		{"accepted, but not judged", "tip", accepted("CODE=2"), 2, "error", ""},
+		{"accepted, but a fault", "tip", accepted("CODE=3", "LEVEL=error"), 3, "fault", ""},
+		{"accepted, but undecided", "tip", accepted("CODE=3"), 3, "inconclusive", "needs a pass"},
 		{"inconclusive, and nobody says why", "tip", []string{"CODE=3", "LEVEL=none"}, 3, "error", ""},
 		{"cannot judge", "tip", []string{"CODE=2"}, 2, "error", "::error"},
 		{"the budget ends first", "tip", []string{"CODE=2", "JUDGED=1", "LEVEL=error"}, 2, "error", "annotations"},
@@ -381,7 +389,7 @@ func TestActionJudgesPullRequest(t *testing.T) {
 		"GATE_BUILD=cp server.sh server", "GATE_SERVE=./server {port} {dir}", "GATE_SYSTEM=redis")
 
 	// Which verdict it is depends on the machine.
-	code, judged := map[string]int{"pass": 0, "regression": 1, "inconclusive": 0}[r.outputs["verdict"]]
+	code, judged := map[string]int{"pass": 0, "regression": 1, "inconclusive": 0, "looks-worse": 3}[r.outputs["verdict"]]
 	if !judged || r.code != code || !strings.Contains(r.summary, "p50") {
 		t.Fatalf("got %+v, want a verdict with its exit code and figures", r)
 	}

@@ -21,7 +21,10 @@ func TestScriptsAreShell(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, script := range append(scripts, "scripts/gate-action/run", "scripts/gate-action/nights", "scripts/gate-action/comment", ".ci/run") {
+	for _, name := range []string{"run", "nights", "comment", "accept"} {
+		scripts = append(scripts, "scripts/gate-action/"+name)
+	}
+	for _, script := range append(scripts, ".ci/run") {
 		info, err := os.Stat(script)
 		if err != nil {
 			t.Fatal(err)

@@ -17,7 +17,7 @@ import (
 
 type workflowStep struct {
 	Name, If, Uses, Run string
-	With                map[string]string
+	With, Env           map[string]string
 }
 
 type workflowJob struct {

@@ -17,6 +17,9 @@ inputs:
   gate:
     description: Gate file, as a path in your repository. It is read from the target branch. By default, the built-in gate.
     default: ''
+  accept-label:
+    description: Label with which somebody with write access accepts the regressions of a pull request's last commit. By default, none.
+    default: ''
   history:
     description: Branch that keeps the sessions of a history. With it, the step measures beside base and judges all those sessions.
     default: ''
@@ -35,7 +38,7 @@ inputs:
 
 outputs:
   verdict:
-    description: pass, regression, fault, inconclusive, error, or skipped for a first commit.
+    description: pass, accepted, regression, looks-worse, fault, inconclusive, error, or skipped for a first commit.
     value: ${{ steps.gate.outputs.verdict }}
   session:
     description: The directory with report.html and the records.
@@ -72,6 +75,20 @@ runs:
         path: ${{ steps.prepare.outputs.bin }}
         key: ${{ steps.prepare.outputs.key }}${{ steps.go.outputs.go-version }}
 
+    # A step of its own, so that the code of the pull request does not get the token.
+    - id: accept
+      name: Check the label
+      if: inputs.accept-label != '' && contains(github.event.pull_request.labels.*.name, inputs.accept-label)
+      shell: bash
+      run: '"$GITHUB_ACTION_PATH/accept"'
+      env:
+        GH_TOKEN: ${{ github.token }}
+        LABEL: ${{ inputs.accept-label }}
+        EVENT: ${{ github.event_name }}/${{ github.event.action }}
+        EVENT_LABEL: ${{ github.event.label.name }}
+        SENDER: ${{ github.event.sender.login }}
+        COMMIT: ${{ github.event.pull_request.head.sha }}
+
     # Values go through the environment. An expression in the text of a script would be run as code.
     - id: gate
       shell: bash
@@ -82,6 +99,7 @@ runs:
         GATE_SYSTEM: ${{ inputs.system }}
         GATE_BASE: ${{ inputs.base }}
         GATE_FILE: ${{ inputs.gate }}
+        GATE_ACCEPTED: ${{ steps.accept.outputs.reason }}
         GATE_HISTORY: ${{ inputs.history }}
         GATE_FAIL_ON: ${{ inputs.fail-on }}
         GATE_ARGS: ${{ inputs.args }}

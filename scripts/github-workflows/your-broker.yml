@@ -2,6 +2,7 @@ name: performance gate
 
 on:
   pull_request:
+    types: [opened, synchronize, reopened, labeled]
   push:
     branches: [main]
 
@@ -24,3 +25,4 @@ jobs:
           build: make server
           serve: ./server --port {port}
           system: nats
+          accept-label: accept-regression

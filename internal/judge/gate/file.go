@@ -118,6 +118,7 @@ func parse(root *yaml.Node, now time.Time) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+	spec.ChoseInconclusive = hasKey(root, "on_inconclusive")
 	spec.SealCommands()
 	return &File{
 		Why:       strings.Join(strings.Fields(f.Why), " "), // on one line

@@ -120,7 +120,7 @@ waivers: [{metric: p50_ns, cell: c, ceiling: 0.3, reason: known, expiry: 2027-01
 	}
 	want := verdict.Spec{
 		Looks: []int{12, 20}, Alpha: 0.1, FailMargin: 0.03, PassMargin: 0.06, MaxDropped: 0.1, Metrics: []runrecord.Metric{runrecord.P50},
-		WithoutFiles: true,
+		WithoutFiles: true, ChoseInconclusive: true,
 		Guards:       []verdict.Guard{{Metric: runrecord.P50, Where: []string{"fanout=10"}}},
 		AllowMissing: []string{"x"}, Inconclusive: verdict.FailInconclusive, NoiseFloor: verdict.NoiseFloor{"p50_ns": 0.04}, Now: now,
 		Waivers: []verdict.Waiver{{Metric: runrecord.P50, Case: "c", Ceiling: 0.3, Reason: "known", Expiry: time.Date(2027, 1, 31, 0, 0, 0, 0, time.UTC)}},
@@ -132,7 +132,7 @@ waivers: [{metric: p50_ns, cell: c, ceiling: 0.3, reason: known, expiry: 2027-01
 
 func TestFileWithoutGridsChangesTheDefault(t *testing.T) {
 	for text, change := range map[string]func(*gate.File){
-		"on_inconclusive: fail": func(g *gate.File) { g.Spec.Inconclusive = verdict.FailInconclusive },
+		"on_inconclusive: fail": func(g *gate.File) { g.Spec.Inconclusive, g.Spec.ChoseInconclusive = verdict.FailInconclusive, true },
 		"fail_margin: 15%":      func(g *gate.File) { g.Spec.FailMargin, g.Spec.PassMargin = 0.15, 0.15 },
 		"fail_margin: 50%": func(g *gate.File) {
 			g.Spec.FailMargin, g.Spec.PassMargin = 0.5, 0.5
@@ -160,7 +160,7 @@ func TestFileWithoutGridsChangesTheDefault(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		want.DefaultGrids, want.DefaultScouts = true, true
+		want.DefaultGrids, want.DefaultScouts, want.Spec.ChoseInconclusive = true, true, false
 		change(want)
 		got, err := gate.ParseFile("g.yml", []byte(text), now)
 		if diff := cmp.Diff(want, got); diff != "" {

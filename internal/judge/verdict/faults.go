@@ -175,6 +175,11 @@ func (fs Faults) InHead() bool {
 	return slices.ContainsFunc(fs, func(f Fault) bool { return f.Head > 0 })
 }
 
+// BreakHead reports whether head has a fault that no noise explains. Noise can make one trial slow, but it loses no message.
+func (fs Faults) BreakHead() bool {
+	return slices.ContainsFunc(fs, func(f Fault) bool { return f.Head > 0 && f.Metric == "" && f.Shares == nil })
+}
+
 // Found adds up the cases, apart for each kind of evidence: one kind in base does not excuse another in head.
 func (fs Faults) Found() evidence.Found {
 	const kinds = 2 // of evidence that the exact test can blame head for: faults and outliers

@@ -1,6 +1,11 @@
 package verdict
 
-import "felix/internal/judge/pairing"
+import (
+	"math"
+	"slices"
+
+	"felix/internal/judge/pairing"
+)
 
 // Gate decides whether head is worse than base, once measuring has ended. Every pair counts. If they do not decide, for example
 // because time is up, the outcome is Inconclusive, and Verdict.Rest says what it would take to go on. Faults overrule all that.
@@ -26,7 +31,14 @@ func decide(spec Spec, cases []pairing.PairedCase, ended bool) Verdict {
 	}
 	j.finish()
 	j.addEvidence(&s, cases, faults)
+	j.LooksWorse = j.Outcome == Inconclusive && !s.ChoseInconclusive && !faults.BreakHead() && slices.ContainsFunc(j.Metrics, isOpenAndWorse)
 	return j.Verdict
+}
+
+// isOpenAndWorse reports whether an undecided metric looks worse in more than one pair: by the scouts' rule if it follows that, and
+// otherwise by more than its pass margin.
+func isOpenAndWorse(r MetricResult) bool {
+	return r.Outcome == Inconclusive && r.Pairs >= agreeingPairs && (r.looksWorse || r.Harm() > math.Log1p(r.PassMargin))
 }
 
 // Broken returns the verdict CannotJudge with err as its reason, for input that cannot be judged.
@@ -60,6 +72,7 @@ func newVerdict(spec Spec) (Spec, Verdict, error) {
 		FailMargin:   resolved.FailMargin,
 		PassMargin:   resolved.PassMargin,
 		Inconclusive: resolved.Inconclusive,
+		Accepted:     resolved.Accepted,
 	}
 	if err != nil {
 		v.cannotJudge(Unusable(err))
@@ -67,6 +80,9 @@ func newVerdict(spec Spec) (Spec, Verdict, error) {
 	}
 	v.Level = resolved.level()
 	v.Notes = expiredWaivers(&resolved)
+	if v.Accepted != "" {
+		v.Seen = []Reason{Reason{}.Saying("every regression is accepted: %s", v.Accepted)}
+	}
 	return resolved, v, nil
 }
 

@@ -125,7 +125,7 @@ func (s *Spec) mayHideWorse(e *examinedCase, m runrecord.Metric) bool {
 	if w := waiverOf(s, e.paired.Name, m); w != nil {
 		margin = w.widen(margin)
 	}
-	return !s.mayBeMissing(e.paired.Name, m) && delaysMayHideWorse(e.validPairs, m, margin.Fail, margin.Pass)
+	return s.Accepted == "" && !s.mayBeMissing(e.paired.Name, m) && delaysMayHideWorse(e.validPairs, m, margin.Fail, margin.Pass)
 }
 
 // concludeScouts says what has become of the scouts, and takes those that are clear out of what the gate has proved.

@@ -136,7 +136,11 @@ func (s *Spec) testMetric(e *examinedCase, pv *pairedValues) MetricResult {
 	}
 	test(Margin{Fail: max(margin.Fail, floor/math.Sqrt(float64(r.Pairs))), Pass: margin.Pass})
 	r.pBetterRaw, r.pMore = r.sample.PBetter(math.Log1p(r.FailMargin)), Number(r.sample.PNotBetter(math.Log1p(r.PassMargin)))
-	if w := waiverOf(s, pv.caseName, pv.metric.Plain()); w != nil {
+	w := waiverOf(s, pv.caseName, pv.metric.Plain())
+	if s.Accepted != "" && (!r.Scouted || r.Harm() > math.Log1p(r.FailMargin) || looksWorse(pv.Changes(), r.FailMargin, r.PassMargin)) {
+		w = &Waiver{Ceiling: maxCeiling(pv.metric)}
+	}
+	if w != nil {
 		r.Unneeded = s.provesPass(r.PLess, r.Pairs, s.isExhausted(e)) && r.Harm() < math.Log1p(r.FailMargin)
 		if r.Waived = !r.Unneeded; r.Waived {
 			test(w.widen(margin))

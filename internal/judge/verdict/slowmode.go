@@ -21,7 +21,7 @@ type SlowModeResult struct {
 	Judged     bool   `json:"judged"`     // false if there are too few trials, or the metric is not meaningful
 	Regression bool   `json:"regression"` // whether Judged is set and P is statistically significant
 
-	meaningful bool // the metric, in this case
+	meaningful bool // the metric, in this case, and regressions are not accepted
 }
 
 func (r *SlowModeResult) reason(code Code) Reason {
@@ -48,7 +48,7 @@ func (s *Spec) compareSlowTrials(e *examinedCase, cases int, ended bool) SlowMod
 		Metric:     metric,
 		SlowTrials: slow,
 		P:          unknown,
-		meaningful: metric.Info().Meaningful(&e.paired.Case),
+		meaningful: metric.Info().Meaningful(&e.paired.Case) && s.Accepted == "",
 	}
 	if slow.N > 0 {
 		r.P = Number(compare.PMoreOften(slow.Head, slow.N, slow.Base, slow.N))

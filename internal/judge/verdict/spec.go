@@ -72,6 +72,11 @@ type Spec struct {
 	Waivers      []Waiver       `json:"waivers"`         // accepted regressions
 	NoiseFloor   NoiseFloor     `json:"noise_floor"`     // a metric's fail margin is never below the noise of its estimate
 
+	// ChoseInconclusive says that Inconclusive is the user's choice, and not the default.
+	ChoseInconclusive bool `json:"chose_on_inconclusive,omitempty"`
+	// Accepted, unless it is empty, is why every regression is waived. Faults and limits count as ever.
+	Accepted string `json:"accepted,omitempty"`
+
 	// Now is the current time, used to check whether waivers have expired. It is required only with Waivers.
 	Now time.Time `json:"now"`
 }

@@ -31,6 +31,12 @@ type Verdict struct {
 	// an excess of slow trials that is not among Reasons.
 	Seen []Reason `json:"seen,omitempty"`
 
+	// LooksWorse says that CI should refuse an inconclusive gate for a figure that looks worse. It is false if the gate file says what
+	// becomes of such a gate, and if Faults.BreakHead, which is the graver reason.
+	LooksWorse bool `json:"looks_worse,omitempty"`
+	// Accepted is that of the Spec.
+	Accepted string `json:"accepted,omitempty"`
+
 	// Wanted names the cases that should get the next pairs. It is set only with Continue.
 	Wanted []string `json:"-"`
 	// Rest is set if more pairs could decide the gate.

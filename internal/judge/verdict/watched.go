@@ -52,7 +52,7 @@ func (s *Spec) testWatched(e *examinedCase) (results []MetricResult) {
 		if mostLack(values.Losses) || whyStalePeak(e, m) != "" || !e.validPairs[0].MeasuredAlike(m) {
 			continue
 		}
-		if r := s.testMetric(e, &values); r.looksWorse || hasWaiver {
+		if r := s.testMetric(e, &values); r.looksWorse || r.Waived || hasWaiver {
 			r.PWorse = r.PWorseRaw * Number(len(watched))
 			r.pBetterRaw, r.PBetter = 1, 1
 			results = append(results, r)

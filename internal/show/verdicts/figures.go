@@ -165,6 +165,8 @@ func (s *summary) resultText(f figure) string {
 		return "better"
 	case !f.IsJudged():
 		return worse + "not judged"
+	case f.Waived && f.part.Accepted != "":
+		return worse + "accepted"
 	case f.Waived:
 		return "waived up to " + worseText(f.Metric, f.FailMargin)
 	case f.Scouted:

@@ -37,6 +37,7 @@ type Options struct {
 	// How it is measured and judged.
 	gate       string        // file with the pass/fail rules
 	noiseFloor string        // file with the noise that the gate tolerates
+	accept     string        // why every regression is accepted
 	grids      []string      // lists of benchmark cases
 	onlyCase   string        // name of the one case of the grids to measure
 	looks      []int         // numbers of pairs after which alone the gate may stop
@@ -68,6 +69,7 @@ func NewFlags(o *Options) *pflag.FlagSet {
 	f.StringArrayVar(&o.arms, "arm", nil, "one of three or more variants to compare, as `NAME:KEY=VALUE`")
 	f.Var(&o.Within, "within", "go on until each case's change is known this closely, as 2%")
 	f.StringVar(&o.onlyCase, "case", "", "measure only the load with this `NAME`, such as '200 streams'")
+	f.StringVar(&o.accept, "accept", "", "waive every regression for this `REASON`, but no fault or limit")
 	o.addSharedFlags(f)
 	o.DefineCaseFlags(f)
 	return f

@@ -90,6 +90,9 @@ func (o *Options) checkNewSession() error {
 			return err
 		}
 	}
+	if o.accept != "" && (len(o.arms) > 0 || o.Canary != "") {
+		return cli.Usagef("leave --accept out", "--accept cannot be used with --arm or --canary")
+	}
 	if o.hasOwnCase() && len(o.Only) > 0 {
 		return cli.Usagef("add --grid, or leave --only out", "--only cannot be used with --%s, which gives one case", o.FirstCaseFlag())
 	}

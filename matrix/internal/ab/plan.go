@@ -149,7 +149,7 @@ func (p *planner) gridOf(g *gate.File, a *engine.Arm) (*grid.Grid, error) {
 func (p *planner) setRules() error {
 	o, g := p.opts, p.gate
 	p.Gate, p.Why, p.Omits, p.Spec = g.Name, g.Why, g.Omits, g.Spec
-	p.Spec.ServerCPU = o.FirstCaseFlag() != ""
+	p.Spec.ServerCPU, p.Spec.Accepted = o.FirstCaseFlag() != "", o.accept
 	if o.noiseFloor != "" {
 		if err := p.applyNoiseFloor(); err != nil {
 			return err

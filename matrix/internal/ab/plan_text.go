@@ -76,6 +76,9 @@ func (g *gated) writePlannedGate(p watch.Plan) {
 	p.Line("", "passes if significantly less than %.4g %% (alpha %v, %s)", 100*s.PassMargin, s.Alpha, phrase.Count(g.draft.Tests, "test"))
 	p.Line("", "for a rate, these margins are %s and %s",
 		verdict.MarginText(runrecord.DeliveredBytesPerSec, s.FailMargin), verdict.MarginText(runrecord.DeliveredBytesPerSec, s.PassMargin))
+	if s.Accepted != "" {
+		p.Line("accepts", "every regression, but no fault and no broken limit")
+	}
 	if len(g.draft.Omits) > 0 {
 		p.Line("omits", "the default gate's %s, which a file keeps if it names no grids", phrase.List(g.draft.Omits))
 	}

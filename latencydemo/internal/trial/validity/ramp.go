@@ -2,6 +2,7 @@ package validity
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"felix/internal/machine/noise"
@@ -26,7 +27,9 @@ func (j *judgement) findCapacity(series []measure.Interval) (msgsPerSec *float64
 	for lastOnTime >= 0 && !j.onTime(&series[lastOnTime]) {
 		lastOnTime--
 	}
-	if lastOnTime < 0 {
+	// With too few messages for any median, no interval is on time, and none is known to be late.
+	hasMedian := slices.ContainsFunc(series, func(i measure.Interval) bool { return i.P50Ns != nil })
+	if lastOnTime < 0 && (hasMedian || j.FellBehind) {
 		j.Invalidate(finding.CodeRampLate, "no capacity: the system was late from the start: begin the ramp with a lower --rate")
 		return nil
 	}

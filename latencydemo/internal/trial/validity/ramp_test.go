@@ -21,6 +21,7 @@ func TestCapacityOfComputedRamps(t *testing.T) {
 		limit    float64 // what the system can deliver, in messages/s
 		slowFrom float64 // from this rate on, every message takes 10 ms longer
 		noise    string
+		sparse   bool    // no interval has enough messages for a median
 		want     float64 // the capacity of a valid run, to within 10 %
 		reason   string
 	}{
@@ -31,12 +32,17 @@ func TestCapacityOfComputedRamps(t *testing.T) {
 		{name: "slow at the end, without a limit", limit: never, slowFrom: 2000, noise: "quiet", reason: "followed until the end"},
 		{name: "no limit", limit: never, slowFrom: never, noise: "quiet", reason: "followed until the end"},
 		{name: "slow from the start", limit: 1000, slowFrom: 0, noise: "quiet", reason: "late from the start"},
+		{name: "too few messages", limit: never, slowFrom: never, noise: "quiet", sparse: true, reason: "followed until the end"},
+		{name: "too few messages, and behind", limit: 100, slowFrom: never, noise: "quiet", sparse: true, reason: "late from the start"},
 	} {
 		x := &judgement{Plan: &runplan.Plan{}}
 		x.Case = workload.Case{Rate: 300, Ramp: workload.Ramp(time.Second), Fanout: 1, Batch: 1, Publishers: 1}
 		series := computeRamp(x, tt.limit, tt.slowFrom)
 		r := &runrecord.Record{Host: runrecord.Host{Noise: &runrecord.Noise{Grade: tt.noise}}}
-		for _, i := range series {
+		for at, i := range series {
+			if tt.sparse {
+				series[at].P50Ns = nil
+			}
 			r.Intervals = append(r.Intervals, runrecord.Interval{AtNs: i.AtNs, Delivered: int64(i.Delivered)})
 		}
 		x.verdict.Capacity = x.findCapacity(series)

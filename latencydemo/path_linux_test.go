@@ -55,7 +55,7 @@ func runOnPath(t *testing.T, args ...[]string) *runrecord.Record {
 type passage struct {
 	Delivered, Missing, Doubled, Reordered, Corrupt, Others, Owed int64
 	NearHolds, FarHolds                                           *runrecord.Holding
-	Faults                                                        []string // with their blame, and without those that a busy machine causes
+	Faults                                                        []string // with their blame, and without those that a busy machine has caused
 }
 
 func exactly(n int64) *runrecord.Holding { return &runrecord.Holding{Deliveries: n, Exact: true} }
@@ -67,7 +67,7 @@ func passageOf(r *runrecord.Record) passage {
 		Others: r.Path.Others, Owed: r.Path.Owed, NearHolds: r.Path.Near.Holds, FarHolds: r.Path.Far.Holds,
 	}
 	for _, f := range r.Findings {
-		if f.IsFault() && f.Cause() != finding.CauseBehind {
+		if f.IsFault() && (f.Cause() != finding.CauseBehind || calm.Disturbance(r) == "") {
 			p.Faults = append(p.Faults, fmt.Sprint(f.Blame, ": ", f.Code))
 		}
 	}

@@ -19,6 +19,7 @@ import (
 
 	"felix/internal/felix/wire"
 	"felix/internal/record/runrecord"
+	"felix/internal/testkit/calm"
 	"felix/internal/testkit/racetest"
 )
 
@@ -30,10 +31,6 @@ var (
 
 // minCompared is the shortest run whose latencies are compared with others.
 const minCompared = 10 * time.Second
-
-// slowMachine lists the reasons for an invalid run that a busy machine can cause. Only runs of at least minCompared judge
-// speed, so shorter ones may have these.
-var slowMachine = []string{"generator-bound", "rate-not-achieved", "rate-not-sustained", "suspended"}
 
 var guest = wire.Scope{Tenant: "a", Namespace: "default", Stream: "latency"}
 
@@ -175,8 +172,7 @@ func (s *site) measure(ctx context.Context, t *testing.T, b *brokerd, d time.Dur
 	if json.Unmarshal(line, record) != nil {
 		return []string{"no run: " + strings.Join(strings.Fields(said.String()), " ")}, nil
 	}
-	excused := func(kind string) bool { return d < minCompared && slices.Contains(slowMachine, kind) }
-	if !record.Valid && len(slices.DeleteFunc(record.ReasonKinds(), excused)) > 0 {
+	if !record.Valid && (d >= minCompared || len(calm.Reasons(record)) > 0) { // only a long run judges speed on a busy machine too
 		broken = append(broken, "the run is invalid: "+strings.Join(record.Reasons, ", "))
 	}
 	if c := record.Counts; c.Delivered != c.Expected || c.Delivered == 0 {

@@ -7,9 +7,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 	"unicode/utf8"
 
+	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/testkit/calm"
 	"felix/internal/testkit/racetest"
 )
 
@@ -89,8 +92,12 @@ func TestOneCommandLine(t *testing.T) {
 		{"latencydemo --limit capacity>5", 2, "this case has no capacity"},
 		{"latencydemo --against relay --pairs 2 --limit p50<1s", 2, "cannot be used with --against"},
 	} {
+		began := time.Now()
 		stdout, stderr, code := runProgram(t, bin, dir, strings.Fields(tt.command)...)
-		if tt.code == 3 && code == 1 && strings.Contains(strings.Join(strings.Fields(stdout+stderr), " "), "could explain") {
+		obscured := func(r *runrecord.Record) bool {
+			return r.StartedAt.After(began) && runrecord.P50.Obscured(r) != nil && calm.Disturbance(r) != ""
+		}
+		if tt.code == 3 && code == 1 && slices.ContainsFunc(recordsBelow(t, dir), obscured) {
 			t.Run(tt.command, func(t *testing.T) { racetest.Disturbed(t, "the bench's own delays obscure even the median") })
 			continue
 		}

@@ -17,6 +17,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/testkit/calm"
 	"felix/internal/testkit/faults"
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/driver"
@@ -106,7 +107,7 @@ func (s crowdedRedis) mustFind(t *testing.T, code finding.Code, c workload.Case,
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r.Has(finding.CodeCrowdLate) && !r.Has(code) {
+	if r.Has(finding.CodeCrowdLate) && !r.Has(code) && calm.Disturbance(r) != "" {
 		racetest.Disturbed(t, "the machine is too busy to tell who was slow")
 	}
 	f := r.AllFindings().First(code)

@@ -29,6 +29,9 @@ type command struct {
 	codes   []int                                           // the exit codes other than 0 that chance or a short budget may cause
 	result  func(*store.Session, []*runrecord.Record) error // says what is missing in a session of valid trials; may be nil
 	readers []string                                        // the commands that read its session, which lies in the directory s
+
+	ofValid   []string // more readers, which refuse a case without a valid trial
+	overloads bool     // it makes trials fall behind on purpose
 }
 
 const generous = "p50 < 1m"
@@ -45,13 +48,13 @@ var (
 		{name: "trials", words: "latencydemo", flags: flags{"trials": "2", "limit": generous}, readers: ofAny},
 		{name: "against", words: "latencydemo", flags: flags{"system": "felix", "against": "relay", "pairs": "1"}, readers: ofAny},
 		{name: "against an echo", words: "latencydemo", flags: flags{"system": "felix", "against": "echo-relay", "pairs": "1"}},
-		{name: "capacity", words: "latencydemo capacity", flags: flags{"limit": generous, "budget": "2s"}, codes: []int{1}, result: hasCapacity, readers: ofAny},
+		{name: "capacity", words: "latencydemo capacity", flags: flags{"limit": generous, "budget": "2s"}, codes: []int{1}, result: hasCapacity, readers: ofAny, overloads: true},
 		{
 			name: "run", words: "matrix run", flags: ofMatrix.with(flags{"trials": "1", "set": "payload=64,256"}),
 			readers: append([]string{
-				"analysis compare s --by payload", "analysis history s", "analysis charts s --format svg", "analysis aggregate s --runs - --cells cells.csv",
-				"analysis export s --hgrm hgrm --bench -", "matrix sessions show s",
+				"analysis history s", "analysis charts s --format svg", "analysis aggregate s --runs - --cells cells.csv", "matrix sessions show s",
 			}, ofAny...),
+			ofValid: []string{"analysis compare s --by payload", "analysis export s --hgrm hgrm --bench -"},
 		},
 		{
 			name: "ab", words: "matrix ab", flags: ofMatrix.with(flags{"head-set": "env.SIDE=head", "looks": "8", "no-explain": "true"}),
@@ -80,7 +83,7 @@ func TestEveryCommandHasARow(t *testing.T) {
 	racetest.Heavy(t)
 	var rows []string
 	for _, c := range append([]command{oneRun}, others...) {
-		rows = append(append(rows, c.words), c.readers...)
+		rows = slices.Concat(rows, []string{c.words}, c.readers, c.ofValid)
 	}
 	for _, program := range []string{"latencydemo", "matrix", "analysis"} {
 		help := call(t, t.TempDir(), program, "--help-all")

@@ -16,6 +16,7 @@ import (
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/testkit/calm"
 	"felix/internal/testkit/racetest"
 )
 
@@ -68,38 +69,22 @@ func cross(t *testing.T, loads []flags, measuring, planning []command) {
 	}
 }
 
-// ofSpeed has the findings that a tiny trial on a busy machine may have with any server.
-var ofSpeed = []finding.Code{
-	finding.CodeBufferAbsorbed, finding.CodeRateNotAchieved, finding.CodeRateNotSustained, finding.CodeBacklogTooSmall,
-	finding.CodeRampLate, finding.CodeRampTooShort,
-	finding.CodeGeneratorBound, finding.CodeCrowdLate, finding.CodeBusyMachine, finding.CodeSuspended,
-}
-
-// machine is shared by all first tries. A second try has it alone.
+// machine is shared by all first tries. A later try has it alone.
 var machine sync.RWMutex
 
-// measure wants the result of the command. If slow trials may have spoilt it twice, the row is skipped, which .ci/run lists.
+// measure wants the result of the command. Only a trial that a busy machine has made slow earns it another try.
 func (c command) measure(t *testing.T, f flags) {
-	var excuse string
-	var missing error
-	for _, turn := range []sync.Locker{machine.RLocker(), &machine} {
-		func() {
-			turn.Lock()
-			defer turn.Unlock()
-			excuse, missing = c.try(t, f)
-		}()
-		if missing == nil {
-			return
-		}
-		if excuse == "" {
-			t.Fatal(missing)
-		}
-	}
-	racetest.Disturbed(t, fmt.Sprintf("a trial was too slow or too short (%s): %v", excuse, missing))
+	turn := machine.RLocker()
+	calm.Check(t, func() ([]*runrecord.Record, error) {
+		turn.Lock()
+		defer turn.Unlock()
+		turn = &machine
+		return c.try(t, f)
+	})
 }
 
-// try runs the command and its readers. Only their speed may make trials invalid, and only that excuses a missing result.
-func (c command) try(t *testing.T, f flags) (excuse string, missing error) {
+// try runs the command and its readers, whose failure nothing excuses. It returns the trials that were slow, and what is missing in the result.
+func (c command) try(t *testing.T, f flags) (slow []*runrecord.Record, missing error) {
 	dir := t.TempDir()
 	a := call(t, dir, c.words, append(f.args(), "--session=s")...)
 	s, err := store.ReadSession(filepath.Join(dir, "s"))
@@ -111,15 +96,12 @@ func (c command) try(t *testing.T, f flags) (excuse string, missing error) {
 		t.Fatalf("no records (%v) after %v", err, a)
 	}
 	for _, r := range records {
-		for _, m := range append(r.Case.ComparedMetrics(), runrecord.AckP50) {
-			if share := m.Obscured(r); share != nil {
-				excuse = share.String()
-			}
+		if wrong := calm.Reasons(r); slices.ContainsFunc(wrong, func(f finding.Finding) bool { return !c.overloads || !calm.OfSpeed(f) }) {
+			t.Fatalf("%q\n%v", wrong, a)
 		}
-		for _, reason := range r.AllFindings().Reasons() {
-			if excuse = reason.Text; !slices.Contains(ofSpeed, reason.Code) {
-				t.Fatalf("%v: %s\n%v", reason.Code, reason.Text, a)
-			}
+		obscured := func(m runrecord.Metric) bool { return m.Obscured(r) != nil }
+		if !r.Valid || slices.ContainsFunc(append(r.Case.ComparedMetrics(), runrecord.AckP50), obscured) {
+			slow = append(slow, r)
 		}
 	}
 	if a.code != 0 && !slices.Contains(c.codes, a.code) {
@@ -129,13 +111,17 @@ func (c command) try(t *testing.T, f flags) (excuse string, missing error) {
 	} else if c.result != nil {
 		missing = c.result(s, records)
 	}
-	for _, reader := range c.readers {
+	readers := c.readers
+	if !slices.ContainsFunc(records, func(r *runrecord.Record) bool { return !r.Valid }) {
+		readers = slices.Concat(readers, c.ofValid)
+	}
+	for _, reader := range readers {
 		if read := call(t, dir, reader); read.code != 0 {
-			missing = errors.Join(missing, errors.New(read.String()))
+			t.Errorf("%v\nafter %v", read, a)
 		}
 	}
 	if missing != nil {
 		missing = fmt.Errorf("%w\nafter %v", missing, a)
 	}
-	return excuse, missing
+	return slow, missing
 }

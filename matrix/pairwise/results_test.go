@@ -14,6 +14,7 @@ import (
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/testkit/calm"
 )
 
 // gateFindsNone gives the default gate one trial as both sides of its pairs, which takes no time and has no noise. None of the codes
@@ -63,7 +64,7 @@ func hasCapacity(s *store.Session, records []*runrecord.Record) error {
 		return errors.Join(errors.New("the search has stored no result"), err)
 	}
 	behind := func(r *runrecord.Record) bool {
-		return ratesearch.FallsBehind(r) != "" || r.Has(ofSpeed...) || r.Has(finding.CodeSubscribersBusy)
+		return ratesearch.FallsBehind(r) != "" || slices.ContainsFunc(r.AllFindings(), calm.OfSpeed) || r.Has(finding.CodeSubscribersBusy)
 	}
 	if c.MsgsPerSec == nil && !slices.ContainsFunc(records, behind) {
 		return errors.New("no capacity")

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"felix/internal/machine/pause"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
@@ -27,7 +28,7 @@ func Check(t testing.TB, try func() ([]*runrecord.Record, error)) {
 		}
 		excuse := ""
 		for _, r := range records {
-			excuse = cmp.Or(excuse, disturbance(r))
+			excuse = cmp.Or(excuse, Disturbance(r))
 		}
 		if excuse == "" || slices.ContainsFunc(records, isBroken) {
 			t.Fatal(err)
@@ -41,6 +42,25 @@ func Check(t testing.TB, try func() ([]*runrecord.Record, error)) {
 	}
 }
 
+// ofSpeed has the reasons that a busy machine may give a trial of a sound server.
+var ofSpeed = []finding.Code{
+	finding.CodeBufferAbsorbed, finding.CodeRateNotAchieved, finding.CodeRateNotSustained, finding.CodeBacklogTooSmall,
+	finding.CodeRampLate, finding.CodeRampTooShort,
+	finding.CodeGeneratorBound, finding.CodeCrowdLate, finding.CodeBusyMachine, finding.CodeSuspended,
+}
+
+// OfSpeed reports whether a busy machine can cause f. It does not say that the machine was busy.
+func OfSpeed(f finding.Finding) bool { return slices.Contains(ofSpeed, f.Code) }
+
+// Reasons returns the reasons why r is invalid. It leaves out those of speed only if r shows that the machine has disturbed it.
+func Reasons(r *runrecord.Record) finding.Findings {
+	reasons := r.AllFindings().Reasons()
+	if Disturbance(r) == "" {
+		return reasons
+	}
+	return slices.DeleteFunc(reasons, OfSpeed)
+}
+
 // isBroken reports whether r has a fault that no slow machine explains, such as a loss or a crash.
 func isBroken(r *runrecord.Record) bool {
 	return r.HasFault() && r.MainFinding().Cause() != finding.CauseBehind
@@ -49,9 +69,9 @@ func isBroken(r *runrecord.Record) bool {
 // minSteal is the share of stolen time that excuses a try. Steal comes in pauses: 1 % of two CPUs for 3 s can be one of 60 ms.
 const minSteal = 0.01
 
-// disturbance says what the machine did to a trial, or returns "". A gap of one process among several is no evidence: that is
+// Disturbance says what the machine did to a trial, or returns "". A gap of one process among several is no evidence: that is
 // also how a process looks that hangs, or whose gaps are wrongly measured.
-func disturbance(r *runrecord.Record) string {
+func Disturbance(r *runrecord.Record) string {
 	noise := optional.OrZero(r.Host.Noise)
 	steal := optional.OrZero(noise.Steal)
 	switch {
@@ -65,8 +85,15 @@ func disturbance(r *runrecord.Record) string {
 		return "its cgroup was throttled"
 	case allPaused(r.Processes):
 		return "all processes paused"
+	case noise.OthersCPU == nil && slices.ContainsFunc(optional.OrZero(r.OwnDelays).Processes, wasKeptWaiting):
+		return "a process got no CPU" // the only evidence of a trial below 300 ms, or without Linux
 	}
 	return ""
+}
+
+// wasKeptWaiting reports whether p woke up late although it had no work of its own.
+func wasKeptWaiting(p runrecord.ProcessDelays) bool {
+	return p.NsByCause[string(pause.Waiting)]+p.NsByCause[string(pause.Stopped)] > 0
 }
 
 // allPaused reports whether each process that watches for gaps has had one that no signal has caused.

@@ -4,6 +4,9 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
+	"felix/internal/machine/pause"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/testkit/calm"
@@ -70,6 +73,32 @@ func TestCheck(t *testing.T) {
 		}
 		if tries != tt.tries || end.failed != tt.failed || end.skipped != tt.skipped {
 			t.Errorf("%s: %d tries, failed %v, skipped %v; want %d, %v, %v", tt.name, tries, end.failed, end.skipped, tt.tries, tt.failed, tt.skipped)
+		}
+	}
+}
+
+func TestReasons(t *testing.T) {
+	slow, lost := finding.CodeRateNotAchieved.Reason("slow"), finding.CodeLost.Reason("lost")
+	quiet := &runrecord.Noise{Grade: "quiet", OthersCPU: new(0.0)}
+	for _, tt := range []struct {
+		name  string
+		noise *runrecord.Noise
+		delay pause.Cause
+		want  finding.Findings
+	}{
+		{name: "nothing is known", want: finding.Findings{slow, lost}},
+		{name: "noisy", noise: &runrecord.Noise{Grade: "noisy"}, want: finding.Findings{lost}},
+		{name: "waits on a quiet machine", noise: quiet, delay: pause.Waiting, want: finding.Findings{slow, lost}},
+		{name: "waits in a short trial", delay: pause.Waiting, want: finding.Findings{lost}},
+		{name: "its own work in a short trial", delay: pause.Busy, want: finding.Findings{slow, lost}},
+	} {
+		r := &runrecord.Record{Host: runrecord.Host{Noise: tt.noise}}
+		r.SetFindings(finding.Findings{slow, lost})
+		if tt.delay != "" {
+			r.OwnDelays = &runrecord.OwnDelays{Processes: []runrecord.ProcessDelays{{NsByCause: map[string]int64{string(tt.delay): 3e6}}}}
+		}
+		if diff := cmp.Diff(tt.want.Texts(), calm.Reasons(r).Texts()); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", tt.name, diff)
 		}
 	}
 }

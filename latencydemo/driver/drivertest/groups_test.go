@@ -10,6 +10,7 @@ import (
 	"felix/internal/plan/levels"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/testkit/calm"
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/trial/runplan"
@@ -49,7 +50,7 @@ func TestGroupFaults(t *testing.T) {
 			if tt.reason != "" {
 				want = []string{"group 0.1: " + tt.reason}
 			}
-			reasons := slices.DeleteFunc(r.Reasons, func(reason string) bool { return strings.HasPrefix(reason, "suspended") })
+			reasons := calm.Reasons(r).Texts()
 			if !slices.Equal(reasons, want) {
 				t.Errorf("reasons %q, want %q", reasons, want)
 			}

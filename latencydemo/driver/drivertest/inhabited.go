@@ -13,6 +13,7 @@ import (
 
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
+	"felix/internal/testkit/calm"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
@@ -109,7 +110,7 @@ func unsized(t *testing.T, c workload.Case, server *runplan.External) {
 		aim(s, server)
 		s.Sizes.Total = 0
 	})
-	if r.HasFault() && r.Cause != finding.CauseBehind || r.Counts.Delivered == 0 {
+	if r.HasFault() && (r.Cause != finding.CauseBehind || calm.Disturbance(r) == "") || r.Counts.Delivered == 0 {
 		t.Errorf("%d delivered: %q", r.Counts.Delivered, r.Reasons)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/testkit/calm"
 	table "felix/internal/testkit/faults"
 	"felix/latencydemo/internal/link"
 	"felix/latencydemo/internal/trial"
@@ -33,7 +34,7 @@ func outcomeOf(t *testing.T, r *runrecord.Record) outcome {
 	if c.Expected == 0 || c.Delivered+c.Lost != c.Expected || c.Duplicate+c.Reordered+c.Foreign+c.Corrupt != 0 {
 		t.Errorf("the ledger does not add up: %+v", c)
 	}
-	if len(faults(r)) == 0 {
+	if len(calm.Reasons(r)) == 0 {
 		switch {
 		case c.Lost == 0:
 			return complete

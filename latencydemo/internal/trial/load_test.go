@@ -9,6 +9,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/plan/levels"
 	"felix/internal/plan/workload"
+	"felix/internal/testkit/calm"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/target"
 )
@@ -21,7 +22,7 @@ func TestSlowPathEndsWell(t *testing.T) {
 	s := small(workload.Case{Payload: 4096, Batch: 64, Link: levels.Link{Rate: 10e6}})
 	s.Sizes.Total, s.Sizes.MaxDeliveries = 0, 2000
 	r := run(t, t.Context(), s)
-	if len(faults(r)) > 0 || r.Counts.Delivered != r.Counts.Expected || time.Duration(r.Rates.WindowNs) < 5*time.Second {
+	if len(calm.Reasons(r)) > 0 || r.Counts.Delivered != r.Counts.Expected || time.Duration(r.Rates.WindowNs) < 5*time.Second {
 		t.Errorf("%d of %d messages delivered in %v, reasons %q", r.Counts.Delivered, r.Counts.Expected, time.Duration(r.Rates.WindowNs), r.Reasons)
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -20,6 +19,7 @@ import (
 
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/testkit/calm"
 	_ "felix/internal/testkit/hermetic"
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/trial"
@@ -61,6 +61,9 @@ func apart(t *testing.T) (done bool) {
 	case err != nil:
 		t.Errorf("%v\n%s", err, out)
 	case bytes.Contains(out, []byte("--- SKIP: "+t.Name()+" ")):
+		if why := regexp.MustCompile(`=== ATTR +\S+ ` + racetest.SkipAttr + ` (\w+)`).FindSubmatch(out); why != nil {
+			t.Attr(racetest.SkipAttr, string(why[1]))
+		}
 		t.Skipf("%s", out)
 	case !bytes.Contains(out, []byte("--- PASS: "+t.Name()+" ")):
 		t.Errorf("the test did not run:\n%s", out)
@@ -107,18 +110,9 @@ func run(t *testing.T, ctx context.Context, s runplan.Spec) *runrecord.Record {
 	return rec
 }
 
-// faults returns the reasons that make a small run invalid. It leaves out what is normal for such a run: buffers may
-// hold a quarter of it, and a machine that runs other tests too may not keep up a rate, or may pause a process.
-func faults(r *runrecord.Record) []string {
-	return slices.DeleteFunc(slices.Clone(r.Reasons), func(reason string) bool {
-		kind, _, _ := strings.Cut(reason, ":")
-		return slices.Contains([]string{"buffer-absorbed", "generator-bound", "rate-not-achieved", "rate-not-sustained", "suspended"}, kind)
-	})
-}
-
 func mustBeValid(t *testing.T, r *runrecord.Record) {
 	t.Helper()
-	if bad := faults(r); len(bad) > 0 {
+	if bad := calm.Reasons(r); len(bad) > 0 {
 		t.Fatalf("invalid: %v (warnings %v)", bad, r.Warnings)
 	}
 	if r.Counts.Delivered != r.Counts.Expected || r.Counts.Unaccounted != 0 || r.Counts.Expected == 0 {

@@ -8,6 +8,7 @@ import (
 	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/testkit/calm"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/target"
 	"felix/latencydemo/internal/trial/trialtest"
@@ -47,7 +48,7 @@ func accounted(t *testing.T, r *runrecord.Record) {
 		}
 		named += *n
 	}
-	if bad := faults(r); len(bad) > 0 || c.Unaccounted != 0 || c.Expected == 0 || c.Delivered+named != c.Expected {
+	if bad := calm.Reasons(r); len(bad) > 0 || c.Unaccounted != 0 || c.Expected == 0 || c.Delivered+named != c.Expected {
 		t.Errorf("%v: %d expected, %d delivered, %d dropped by name, %d unaccounted", bad, c.Expected, c.Delivered, named, c.Unaccounted)
 	}
 }

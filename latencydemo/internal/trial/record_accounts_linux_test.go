@@ -16,6 +16,7 @@ import (
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
+	"felix/internal/testkit/calm"
 )
 
 func (w *witness) identity(c *claims) {
@@ -71,7 +72,7 @@ func (w *witness) verdict(c *claims) {
 	if interrupted {
 		c.claim(r.Error != nil && *r.Error == strings.Join(r.Reasons, "; "), "error %v of %q", r.Error, r.Reasons)
 	} else {
-		c.claim((r.Error == nil || strings.Contains(*r.Error, "suspended: ")) && len(faults(r)) == 0, "error %v, reasons %q", r.Error, r.Reasons)
+		c.claim((r.Error == nil || strings.Contains(*r.Error, "suspended: ")) && len(calm.Reasons(r)) == 0, "error %v, reasons %q", r.Error, r.Reasons)
 	}
 	c.claim(slices.ContainsFunc(r.Warnings, func(text string) bool { return strings.Contains(text, w.warning) }), "warnings %q, want one with %q", r.Warnings, w.warning)
 	c.claim(slices.Contains(r.Perturbed, "trace-every 1") == (w.spec.Sizes.TraceEvery == 1), "perturbed %q", r.Perturbed)

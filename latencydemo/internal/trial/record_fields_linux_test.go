@@ -13,6 +13,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/testkit/calm"
 	"felix/internal/testkit/racetest"
 )
 
@@ -21,9 +22,8 @@ import (
 // claims. It changes one field of the records after the other to a wrong value, and a claim must fail each time. So a
 // new field of the record fails this test until a run gives it a value and a claim checks that value.
 //
-// Chance decides what a real run holds: a field may be 0 this time, and a busy machine may push a figure beyond its
-// tolerance. A fault of the record or of the claims shows every time. So the runs are repeated while there are findings,
-// and only a finding of every round fails the test. The exact claims get no second chance.
+// A false claim fails the test, unless a busy machine has disturbed that very run. The exact claims fail it even then.
+// Chance decides which fields a real run fills, so it is enough that one of several rounds shows a field to be checked.
 func TestEveryFieldOfTheRecordIsHeld(t *testing.T) {
 	racetest.Slow(t)
 	if apart(t) {
@@ -34,10 +34,10 @@ func TestEveryFieldOfTheRecordIsHeld(t *testing.T) {
 		racetest.Elsewhere(t, "268 MB take minutes under the race detector, and the other tests of this package run the same code")
 	}
 	const rounds = 4
-	lasting := findings(t, identity)
+	lasting := unchecked(t, identity)
 	for round := 1; round < rounds && len(lasting) > 0; round++ {
 		t.Logf("after round %d:\n%s", round, strings.Join(slices.Sorted(maps.Values(lasting)), "\n"))
-		again := findings(t, identity)
+		again := unchecked(t, identity)
 		maps.DeleteFunc(lasting, func(key, _ string) bool { return again[key] == "" })
 	}
 	for _, text := range slices.Sorted(maps.Values(lasting)) {
@@ -45,38 +45,45 @@ func TestEveryFieldOfTheRecordIsHeld(t *testing.T) {
 	}
 }
 
-// findings makes the runs once, and returns what is wrong with their records or with the claims. The keys hold no figures,
-// so the same finding has the same key in every round.
-func findings(t *testing.T, identity runrecord.Build) map[string]string {
-	var runs []*witness
-	for _, r := range recordedRuns(t) {
-		w := observe(t, r)
+// held makes a run, and fails the test unless every claim about its record is true. Unlike calm.Check it never skips, because a
+// claim that is always false must fail on a busy machine too.
+func held(t *testing.T, run recordedRun, identity runrecord.Build) *witness {
+	const tries = 4
+	for n := 1; ; n++ {
+		w, exact, all := observe(t, run), &claims{}, &claims{}
 		w.build = identity
-		runs = append(runs, w)
+		w.holdExactly(exact)
+		if w.hold(all); len(all.broken) == 0 {
+			return w
+		}
+		if !reflect.DeepEqual(identityOfBuild(t), identity) {
+			t.Skip("somebody is working in this tree: it changed during the runs")
+		}
+		broken, excuse := strings.Join(all.broken, "\n"), calm.Disturbance(w.r)
+		if len(exact.broken) > 0 || excuse == "" || n == tries {
+			t.Fatalf("%s, try %d:\n%s", w.name, n, broken)
+		}
+		t.Logf("%s: try %d does not count, because %s:\n%s", w.name, n, excuse, broken)
 	}
-	if !reflect.DeepEqual(identityOfBuild(t), identity) {
-		t.Skip("somebody is working in this tree: it changed during the runs")
+}
+
+// unchecked makes the runs once, and returns the fields that they or the claims leave out, by a key that is the same in every round.
+func unchecked(t *testing.T, identity runrecord.Build) map[string]string {
+	var runs []*witness
+	for _, run := range recordedRuns(t) {
+		runs = append(runs, held(t, run, identity))
 	}
 	found := map[string]string{}
 	filled := map[string]bool{}
 	noticed := map[string]bool{} // by field and kind of change
 	for _, w := range runs {
-		exact, all := &claims{}, &claims{}
-		w.holdExactly(exact)
-		if len(exact.broken) > 0 {
-			t.Fatalf("%s:\n%s", w.name, strings.Join(slices.Sorted(maps.Values(exact.broken)), "\n"))
-		}
-		w.hold(all)
-		for place, text := range all.broken {
-			found[w.name+": "+place] = w.name + ": " + text
-		}
 		fields := fieldsOf(reflect.ValueOf(w.r).Elem())
 		for _, f := range fields {
 			filled[f.path] = filled[f.path] || slices.ContainsFunc(f.values, saysSomething)
 			for what, edits := range f.spoils(fields) {
 				key := f.path + ": " + what
 				if !noticed[key] && len(edits) > 0 {
-					noticed[key] = w.notices(edits, all)
+					noticed[key] = w.notices(edits)
 				}
 			}
 		}
@@ -210,8 +217,8 @@ func (f *field) spoils(all []*field) map[string][]edit {
 	return out
 }
 
-// notices reports whether a claim fails after the edits that did not fail before. It undoes the edits.
-func (w *witness) notices(edits []edit, before *claims) bool {
+// notices reports whether a claim fails after the edits. It undoes the edits.
+func (w *witness) notices(edits []edit) bool {
 	// Copy all values first: if two fields are swapped, each is the source of the other.
 	to, was := make([]reflect.Value, len(edits)), make([]reflect.Value, len(edits))
 	for i, e := range edits {
@@ -225,7 +232,7 @@ func (w *witness) notices(edits []edit, before *claims) bool {
 			e.v.Set(was[i])
 		}
 	}()
-	c := &claims{quiet: true, ignored: before.broken}
+	c := &claims{quiet: true}
 	w.hold(c)
 	return len(c.broken) > 0
 }

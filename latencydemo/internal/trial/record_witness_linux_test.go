@@ -123,26 +123,20 @@ func loadAverage(t *testing.T) string {
 
 // claims collects the claims that turn out to be false.
 type claims struct {
-	broken  map[string]string // their texts, by the place of the claim in the source
-	ignored map[string]string // likewise
-	quiet   bool              // one false claim is enough, and its text is not needed
+	broken []string // their places in the source, and their texts
+	quiet  bool     // one false claim is enough, and its text is not needed
 }
 
 func (c *claims) claim(ok bool, format string, args ...any) {
 	if ok {
 		return
 	}
-	_, file, line, _ := runtime.Caller(1)
-	place := fmt.Sprint(filepath.Base(file), ":", line)
-	if c.ignored[place] != "" {
-		return
+	text := ""
+	if !c.quiet {
+		_, file, line, _ := runtime.Caller(1)
+		text = fmt.Sprintf("%s:%d: %s", filepath.Base(file), line, fmt.Sprintf(format, args...))
 	}
-	if c.broken == nil {
-		c.broken = map[string]string{}
-	}
-	if c.broken[place] = ""; !c.quiet {
-		c.broken[place] = place + ": " + fmt.Sprintf(format, args...)
-	}
+	c.broken = append(c.broken, text)
 }
 
 // num returns the number at p. For null it returns NaN, so that every comparison fails.
@@ -165,7 +159,7 @@ func near(a, b float64) bool { return math.Abs(a-b) <= 1e-6*max(math.Abs(a), mat
 
 // holdExactly checks the claims that no machine can excuse: the accounts of the messages, and what was asked for.
 func (w *witness) holdExactly(c *claims) {
-	for _, part := range []func(*claims){w.identity, w.counts, w.latencies, w.subscribers, w.intervals, w.checkpoints} {
+	for _, part := range []func(*claims){w.identity, w.counts, w.latencies, w.subscribers, w.intervals, w.checkpoints, w.wakeups, w.config} {
 		part(c)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/testkit/calm"
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/target"
@@ -119,8 +120,8 @@ func TestSeveralStreamsInEveryTopology(t *testing.T) {
 				c.Topology = topology
 				s := small(c)
 				s.Sizes.Total, s.Sizes.Duration = 0, 300*time.Millisecond
-				if r := run(t, t.Context(), s); len(faults(r)) > 0 || r.Counts.Published == 0 {
-					t.Errorf("%d published, faults %v", r.Counts.Published, faults(r))
+				if r := run(t, t.Context(), s); len(calm.Reasons(r)) > 0 || r.Counts.Published == 0 {
+					t.Errorf("%d published, faults %v", r.Counts.Published, calm.Reasons(r))
 				}
 			})
 		}

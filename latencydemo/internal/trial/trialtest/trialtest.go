@@ -10,9 +10,12 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/machine/pause"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/optional"
+	"felix/internal/testkit/calm"
 	"felix/latencydemo/internal/trial"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/target"
@@ -51,7 +54,8 @@ func Try(ctx context.Context, c workload.Case, edit func(*runplan.Spec)) (*runre
 // Checked takes --allow-unchecked out of a trial.
 func Checked(s *runplan.Spec) { s.AllowUnchecked = false }
 
-// MustBeComplete fails the test unless every message arrived, as often and in such order as the system promises.
+// MustBeComplete fails the test unless every message arrived, as often and in such order as the system promises. The
+// trial must be valid too, but for the speed that a busy machine has cost it.
 func MustBeComplete(t *testing.T, r *runrecord.Record) {
 	t.Helper()
 	faults := faultsOf(r)
@@ -64,17 +68,23 @@ func MustBeComplete(t *testing.T, r *runrecord.Record) {
 	}
 }
 
-// Valid reports whether the trial is valid, or would be if the machine had not stalled one of its processes.
+// Valid reports whether the trial is valid, or would be if a busy machine had not stalled one of its processes.
 func Valid(r *runrecord.Record) bool {
-	return !slices.ContainsFunc(r.AllFindings().Reasons(), func(f finding.Finding) bool { return f.Code != finding.CodeSuspended })
+	return !slices.ContainsFunc(r.AllFindings().Reasons(), func(f finding.Finding) bool {
+		return f.Code != finding.CodeSuspended || calm.Disturbance(r) == ""
+	})
 }
 
-// faultsOf leaves out the reasons for an invalid run that are not the system's fault: a run this small may fit entirely into
-// buffers, and a busy machine may stall a process or not sustain the requested rate.
+// faultsOf is calm.Reasons for a trial that shares its process with other tests. Its record takes their work for its own and
+// not for noise, so that they show only in how late the process has woken up.
 func faultsOf(r *runrecord.Record) finding.Findings {
-	tolerated := []finding.Code{finding.CodeBufferAbsorbed, finding.CodeGeneratorBound, finding.CodeRateNotAchieved,
-		finding.CodeRateNotSustained, finding.CodeSuspended}
-	return slices.DeleteFunc(r.AllFindings().Reasons(), func(f finding.Finding) bool { return slices.Contains(tolerated, f.Code) })
+	var lateNs int64
+	if processes := optional.OrZero(r.OwnDelays).Processes; len(processes) > 0 {
+		lateNs = processes[0].NsByCause[string(pause.Busy)] + processes[0].NsByCause[string(pause.Waiting)]
+	}
+	const oneIn = 10
+	crowded := lateNs > r.Rates.WindowNs/oneIn
+	return slices.DeleteFunc(calm.Reasons(r), func(f finding.Finding) bool { return crowded && calm.OfSpeed(f) })
 }
 
 // Kill runs c at 500 messages a second, and kills its server for half a second. It fails the test unless messages flow again,

@@ -2,13 +2,11 @@ package systemtest
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
 
 	"felix/internal/plan/workload"
-	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/latencydemo/internal/summary"
 )
@@ -23,7 +21,7 @@ func LeadsWithDrops(t *testing.T, system workload.System, habits ...Habit) {
 			for _, kind := range workload.KindsOf(&r.Case.Case) {
 				seen.Store(kind, true)
 			}
-			wantDropsInFirstLine(t, *r)
+			wantDropsInFirstLine(t, r)
 		}
 	}
 	cross(t, system, habits, func(t *testing.T, _ string, incomplete error) { t.Log(incomplete) })
@@ -34,14 +32,13 @@ func LeadsWithDrops(t *testing.T, system workload.System, habits ...Habit) {
 	}
 }
 
-func wantDropsInFirstLine(t *testing.T, r runrecord.Record) {
-	r.SetFindings(slices.DeleteFunc(slices.Clone(r.Findings), func(f finding.Finding) bool { return slices.Contains(ofSpeed, f.Code) }))
+func wantDropsInFirstLine(t *testing.T, r *runrecord.Record) {
 	missing, of := r.Counts.Lost, r.Counts.Expected
 	if r.Case.Alone() {
 		missing, of = runrecord.OfAllCauses(r.Counts.Refused), r.Counts.Published
 	}
 	var text strings.Builder
-	summary.Print(&text, &r, false)
+	summary.Print(&text, r, false)
 	if n := strings.Count(text.String(), "\n"); n > summary.MaxLines {
 		t.Errorf("%d lines, want at most %d:\n%s", n, summary.MaxLines, &text)
 	}

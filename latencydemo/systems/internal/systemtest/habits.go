@@ -16,6 +16,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/testkit/calm"
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/trial"
 	"felix/latencydemo/internal/trial/runplan"
@@ -69,12 +70,14 @@ func trialsAtOnce() int {
 func cross(t *testing.T, system workload.System, habits []Habit, failed func(t *testing.T, run string, err error)) {
 	t.Helper()
 	runs := runsOf(t, system)
+	delays := pause.WatchDelays(now)
+	defer delays.Stop()
 	var running sync.WaitGroup
 	defer running.Wait()
 	for _, r := range runs {
 		for _, h := range habits {
 			r := r // each habit edits a copy
-			r.c.SystemSet = runplan.WithTLSOff(nil)
+			r.c.SystemSet, r.delays = runplan.WithTLSOff(nil), delays
 			if h.Edit != nil {
 				h.Edit(&r.c)
 			}
@@ -101,7 +104,10 @@ type run struct {
 	total     int64
 	duration  time.Duration
 	onlyCheck bool
+	delays    *pause.DelayWatch // of this process, which other trials keep busy too; the record knows nothing of the machine
 }
+
+func now() int64 { return time.Now().UnixNano() }
 
 const (
 	tinyTotal = 20
@@ -198,6 +204,10 @@ func (r run) try(t *testing.T, h Habit) error {
 	return judge(record)
 }
 
+// leastLate is for how long this process must have been late in all, after the warm-up of a run, to excuse its speed.
+const leastLate = tinyTime / 20
+
+// play returns the record of the run, without the findings that are excused.
 func (r run) play(t *testing.T, spec runplan.Spec) (*runrecord.Record, error) {
 	p, err := target.Resolve(spec)
 	if err != nil {
@@ -207,27 +217,26 @@ func (r run) play(t *testing.T, spec runplan.Spec) (*runrecord.Record, error) {
 		_, err := trial.Check(t.Context(), p)
 		return nil, err
 	}
+	began := now()
 	out, err := trial.Run(t.Context(), p)
 	if err != nil {
 		return nil, err
 	}
+	var late time.Duration
+	for _, d := range r.delays.Since(max(began, out.Record.TimeZero.UnixNano())).Listed {
+		late += time.Duration(d.TotalNs)
+	}
+	out.Record.SetFindings(slices.DeleteFunc(slices.Clone(out.Record.Findings), func(f finding.Finding) bool {
+		return f.Code == finding.CodeRampTooShort || calm.OfSpeed(f) && late >= leastLate // a tiny ramp is meant to reach no limit
+	}))
 	return out.Record, nil
 }
 
-// ofSpeed has the findings that a tiny trial on a busy machine may have with any server.
-var ofSpeed = []finding.Code{
-	finding.CodeBufferAbsorbed, finding.CodeRateNotAchieved, finding.CodeRateNotSustained, finding.CodeBacklogTooSmall,
-	finding.CodeRampLate, finding.CodeRampTooShort,
-	finding.CodeGeneratorBound, finding.CodeCrowdLate, finding.CodeBusyMachine, finding.CodeSuspended,
-}
-
-// judge returns an error unless the trial is valid apart from its speed, and every client has got what it came for.
+// judge returns an error unless the trial is valid, and every client has got what it came for.
 func judge(r *runrecord.Record) error {
 	var wrong []string
 	for _, f := range r.AllFindings().Reasons() {
-		if !slices.Contains(ofSpeed, f.Code) {
-			wrong = append(wrong, fmt.Sprintf("%v, blamed on the %s: %s", f.Code, f.Blame, f.Text))
-		}
+		wrong = append(wrong, fmt.Sprintf("%v, blamed on the %s: %s", f.Code, f.Blame, f.Text))
 	}
 	if len(wrong) > 0 {
 		return fmt.Errorf("%s; warnings %q", strings.Join(wrong, "; "), r.Warnings)

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -9,39 +11,41 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"felix/internal/record/finding"
 	"felix/internal/testkit/racetest"
 	"felix/internal/testkit/servertest"
 	"felix/latencydemo/internal/exit"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 var betweenKeys = strings.Fields("--system redis-streams --stream in --sub-stream out --allow-unchecked")
 
-func redisClient(t *testing.T, s *servertest.Server) *redis.Client {
-	client := redis.NewClient(&redis.Options{Addr: s.Addr, ContextTimeoutEnabled: true})
-	t.Cleanup(func() { client.Close() })
+func redisClient(t *testing.T, s *servertest.Server) *resp.Client {
+	client := &resp.Client{Dial: func(ctx context.Context) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, "tcp", s.Addr) }}
+	t.Cleanup(client.Close)
 	return client
 }
 
-func addEntry(t *testing.T, far *redis.Client, field string, value []byte) {
-	far.XAdd(t.Context(), &redis.XAddArgs{Stream: "out", Values: []string{field, string(value)}}) // the run misses what fails
+func addEntry(t *testing.T, far *resp.Client, field string, value []byte) {
+	far.Do(t.Context(), "XADD", "out", "*", field, string(value)) // the run misses what fails
 }
 
-func payloadOf(entry redis.XMessage) []byte { return fmt.Append(nil, entry.Values["payload"]) }
+// readEntries sends an XREAD or XREADGROUP for one stream.
+func readEntries(t *testing.T, c *resp.Client, command string) []resp.Reply {
+	return c.Do(t.Context(), strings.Fields(command)...).At(0).At(1).Items
+}
+
+func payloadOf(entry resp.Reply) []byte { return []byte(entry.At(1).Field("payload").Text) }
 
 // relayByXRead passes the key "in" on to "out". It has no group, so the server does not know how far it has read.
-func relayByXRead(t *testing.T, near, far *redis.Client, m middle) {
+func relayByXRead(t *testing.T, near, far *resp.Client, m middle) {
 	go func() {
 		for last := "0"; t.Context().Err() == nil; {
-			for _, stream := range near.XRead(t.Context(), &redis.XReadArgs{Streams: []string{"in", last}, Count: 20, Block: time.Second}).Val() {
-				for _, entry := range stream.Messages {
-					for _, payload := range m.of(payloadOf(entry)) {
-						addEntry(t, far, "payload", payload)
-					}
-					last = entry.ID
+			for _, entry := range readEntries(t, near, "XREAD COUNT 20 BLOCK 1000 STREAMS in "+last) {
+				for _, payload := range m.of(payloadOf(entry)) {
+					addEntry(t, far, "payload", payload)
 				}
+				last = entry.At(0).Text
 			}
 		}
 	}()
@@ -67,7 +71,7 @@ func TestPathTrimsOnlyWhatHasArrived(t *testing.T) {
 					return [][]byte{payload}
 				}
 				for range time.Tick(10 * time.Millisecond) {
-					if info, err := client.XInfoStream(t.Context(), "in").Result(); err != nil || info.EntriesAdded > pauseAt+behind {
+					if info := client.Do(t.Context(), "XINFO", "STREAM", "in"); info.Err != nil || info.Count("entries-added") > pauseAt+behind {
 						break
 					}
 				}
@@ -104,7 +108,7 @@ func TestPathWithTheLeastRightsOfRedis(t *testing.T) {
 }
 
 // redisWithLeastRights returns a client with all rights, and a function that returns the flags of a user.
-func redisWithLeastRights(t *testing.T) (*servertest.Server, *redis.Client, func(user string) []string) {
+func redisWithLeastRights(t *testing.T) (*servertest.Server, *resp.Client, func(user string) []string) {
 	s := servertest.Start(t, "redis", servertest.Options{NoTLS: true, NoLogin: true,
 		Config: "user least on >secret %W~in %R~out +@stream +type\nuser blind on >secret %W~in %W~out +@stream +type"})
 	return s, redisClient(t, s), func(user string) []string {
@@ -125,19 +129,17 @@ func TestPathTellsPendingEntriesFromLostOnes(t *testing.T) {
 	racetest.Only(t, racetest.Clusters)
 	s := servertest.Start(t, "redis", openServer)
 	client := redisClient(t, s)
-	must(t, client.XGroupCreateMkStream(t.Context(), "in", "relay", "$").Err())
-	must(t, client.XGroupCreate(t.Context(), "in", "abandoned", "$").Err())
+	for _, group := range []string{"relay", "abandoned"} {
+		must(t, client.Do(t.Context(), "XGROUP", "CREATE", "in", group, "$", "MKSTREAM").Err)
+	}
 	go func() {
-		read := &redis.XReadGroupArgs{Group: "relay", Consumer: "one", Streams: []string{"in", ">"}, Block: time.Second}
 		for t.Context().Err() == nil {
-			for _, stream := range client.XReadGroup(t.Context(), read).Val() {
-				for _, entry := range stream.Messages {
-					if at(drop, 50, 51).of(payloadOf(entry)) != nil {
-						client.XAck(t.Context(), "in", "relay", entry.ID)
-					}
-					for _, payload := range at(drop, 3, 50, 51).of(payloadOf(entry)) {
-						addEntry(t, client, "payload", payload)
-					}
+			for _, entry := range readEntries(t, client, "XREADGROUP GROUP relay one BLOCK 1000 STREAMS in >") {
+				if at(drop, 50, 51).of(payloadOf(entry)) != nil {
+					client.Do(t.Context(), "XACK", "in", "relay", entry.At(0).Text)
+				}
+				for _, payload := range at(drop, 3, 50, 51).of(payloadOf(entry)) {
+					addEntry(t, client, "payload", payload)
 				}
 			}
 		}

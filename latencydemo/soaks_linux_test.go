@@ -9,13 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"felix/internal/record/runrecord"
 	"felix/internal/show/explained/episodetext"
 	"felix/internal/small/optional"
 	"felix/internal/testkit/racetest"
 	"felix/internal/testkit/servertest"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 // TestSoaks runs sound servers and planted ones side by side for five minutes, and then one with a growing latency by itself.
@@ -98,14 +97,14 @@ func skipIfCrowded(t *testing.T, r *runrecord.Record) {
 }
 
 // readWithoutAcks joins the first stream that appears, until the test ends.
-func readWithoutAcks(t *testing.T, client *redis.Client) {
+func readWithoutAcks(t *testing.T, client *resp.Client) {
 	const group = "forgetful"
 	turns := time.NewTicker(100 * time.Millisecond) // each read then takes many entries
 	defer turns.Stop()
 	for ctx := t.Context(); ctx.Err() == nil; <-turns.C {
-		for _, key := range client.Keys(ctx, "*").Val() {
-			for err := client.XGroupCreate(ctx, key, group, "$").Err(); err == nil; <-turns.C {
-				err = client.XReadGroup(ctx, &redis.XReadGroupArgs{Group: group, Consumer: "one", Streams: []string{key, ">"}}).Err()
+		for _, key := range client.Do(ctx, "KEYS", "*").Items {
+			for err := client.Do(ctx, "XGROUP", "CREATE", key.Text, group, "$").Err; err == nil; <-turns.C {
+				err = client.Do(ctx, "XREADGROUP", "GROUP", group, "one", "BLOCK", "0", "STREAMS", key.Text, ">").Err
 			}
 		}
 	}

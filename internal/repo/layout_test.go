@@ -168,7 +168,6 @@ var dependencyRules = []struct {
 	{"github.com/eclipse/", []string{"latencydemo/systems/mqtt"}, "latencydemo must compile fast"},
 	{"github.com/twmb/", []string{"latencydemo/systems/kafka"}, "latencydemo must compile fast"},
 	{"github.com/rabbitmq/", []string{"latencydemo/systems/rabbitmq"}, "latencydemo must compile fast"},
-	{"github.com/redis/", []string{"latencydemo/systems/redis"}, "latencydemo must compile fast"},
 	{"encoding/csv", []string{"internal/show/markup"}, "its writer keeps text from becoming a formula in a spreadsheet"},
 	{"gonum.org/v1/plot", []string{"analysis/internal/chart"}, "pictures are drawn in one place"},
 }

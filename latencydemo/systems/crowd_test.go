@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
@@ -26,6 +24,7 @@ import (
 	"felix/latencydemo/internal/trial/target"
 	"felix/latencydemo/internal/trial/trialtest"
 	"felix/latencydemo/systems/internal/systemtest"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 func forASecond(s *runplan.Spec) { s.Sizes.Total, s.Sizes.Duration, s.Sizes.Warmup = 0, time.Second, 1 }
@@ -70,7 +69,7 @@ func TestKafkaHasNoCrowd(t *testing.T) {
 
 // crowdedRedis is a server of the test, with a connection for questions.
 type crowdedRedis struct {
-	*redis.Client
+	*resp.Client
 	addr string // to which trials connect
 }
 
@@ -79,9 +78,7 @@ func startCrowdedRedis(t *testing.T, args ...string) crowdedRedis {
 		base := []string{"redis-server", "--bind", at.Host, "--port", strconv.Itoa(at.Port), "--save", ""}
 		return driver.Command{Args: append(base, args...), Install: "apt-get install redis-server"}
 	})
-	client := redis.NewClient(&redis.Options{Addr: s.Addr, PoolSize: 1, ReadTimeout: time.Minute})
-	t.Cleanup(func() { client.Close() })
-	return crowdedRedis{client, s.Addr}
+	return crowdedRedis{systemtest.RedisClient(t, s.Addr), s.Addr}
 }
 
 // try runs c, and calls during once in the measurement.
@@ -117,8 +114,8 @@ func (s crowdedRedis) mustFind(t *testing.T, code finding.Code, c workload.Case,
 	return f, r.Crowd
 }
 
-func (s crowdedRedis) idleChannels(t *testing.T) []string {
-	return s.PubSubChannels(t.Context(), "*-idle-*").Val()
+func (s crowdedRedis) idleChannels(t *testing.T) []resp.Reply {
+	return s.Do(t.Context(), "PUBSUB", "CHANNELS", "*-idle-*").Items
 }
 
 func TestCrowdAgreesWithTheServersCounters(t *testing.T) {
@@ -134,7 +131,7 @@ func TestCrowdAgreesWithTheServersCounters(t *testing.T) {
 	}
 	const others = 5 // the subscriber of the load, and the checks of the channel, of the server, of an idle client and of the churn
 	want := "cmdstat_subscribe:calls=" + strconv.FormatInt(others+r.Crowd.Idle.Done+r.Crowd.Churn.Done, 10) + ","
-	if stats := s.Info(t.Context(), "commandstats").Val(); !strings.Contains(stats, want) {
+	if stats := s.Do(t.Context(), "INFO", "commandstats").Text; !strings.Contains(stats, want) {
 		t.Errorf("want %s in\n%s", want, stats)
 	}
 }
@@ -145,7 +142,7 @@ func TestCrowdFaults(t *testing.T) {
 		"the server drops idle connections": func(t *testing.T) {
 			s := startCrowdedRedis(t)
 			f, _ := s.mustFind(t, finding.CodeIdleDropped, workload.Case{IdleConns: 8, NoSubscribers: true}, func() {
-				s.ClientKillByFilter(t.Context(), "TYPE", "pubsub")
+				s.Do(t.Context(), "CLIENT", "KILL", "TYPE", "pubsub")
 			})
 			if f.Counts != (finding.FindingCounts{N: 8, Of: 8}) {
 				t.Errorf("finding %+v", f)
@@ -168,7 +165,7 @@ func TestCrowdFaults(t *testing.T) {
 		"an idle connection gets a message": func(t *testing.T) {
 			s := startCrowdedRedis(t)
 			f, _ := s.mustFind(t, finding.CodeForeign, workload.Case{IdleConns: 3}, func() {
-				s.Publish(t.Context(), s.idleChannels(t)[0], "stray")
+				s.Do(t.Context(), "PUBLISH", s.idleChannels(t)[0].Text, "stray")
 			})
 			if f.Counts.N != 1 {
 				t.Errorf("finding %+v", f)
@@ -183,7 +180,7 @@ func TestCrowdFaults(t *testing.T) {
 		},
 		"the user may not use the topics of the crowd": func(t *testing.T) {
 			s := startCrowdedRedis(t)
-			if err := s.Do(t.Context(), "ACL", "SETUSER", "default", "resetchannels", "&latency").Err(); err != nil {
+			if err := s.Do(t.Context(), "ACL", "SETUSER", "default", "resetchannels", "&latency").Err; err != nil {
 				t.Fatal(err)
 			}
 			_, err := s.try(t, workload.Case{IdleConns: 3}, nil)

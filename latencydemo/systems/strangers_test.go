@@ -10,7 +10,6 @@ import (
 	"github.com/eclipse/paho.golang/packets"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-	"github.com/redis/go-redis/v9"
 
 	"felix/client"
 	"felix/client/endpoint"
@@ -67,12 +66,12 @@ func strangerOfNATS(_ *testing.T, s *runplan.Spec, payload []byte) error {
 }
 
 func strangerOfRedis(t *testing.T, s *runplan.Spec, payload []byte) error {
-	conn := redis.NewClient(&redis.Options{Addr: s.External.Addr, ReadTimeout: time.Minute})
+	conn := systemtest.RedisClient(t, s.External.Addr)
 	defer conn.Close()
 	if s.Case.System == workload.SystemRedis {
-		return conn.Publish(t.Context(), subjectOfStranger(s), payload).Err()
+		return conn.Do(t.Context(), "PUBLISH", subjectOfStranger(s), string(payload)).Err
 	}
-	return conn.XAdd(t.Context(), &redis.XAddArgs{Stream: s.External.Stream, Values: []string{"payload", string(payload)}}).Err()
+	return conn.Do(t.Context(), "XADD", s.External.Stream, "*", "payload", string(payload)).Err
 }
 
 func strangerOfMQTT(t *testing.T, s *runplan.Spec, payload []byte) error {

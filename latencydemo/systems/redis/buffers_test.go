@@ -21,7 +21,7 @@ func addStuckReplica(t *testing.T, s *driver.Server) {
 	t.Cleanup(func() { conn.Close() })
 	_, err = conn.Write([]byte("SYNC\r\n"))
 	must(t, err)
-	for admin := redisAdmin(t, s); admin.InfoMap(t.Context(), "replication").Item("Replication", "connected_slaves") != "1"; {
+	for admin := redisAdmin(t, s); infoField(t, admin, "connected_slaves") != "1"; {
 		role.Sleep(t.Context(), role.PollEvery)
 	}
 }
@@ -61,9 +61,9 @@ func TestLimitsOnBuffersDisconnectNobody(t *testing.T) {
 			tt.inhabit(t, s)
 			r, err := tryStreams(t, s, tt.c, tt.run)
 			systemtest.WantOutcome(t, r, err, tt.want)
-			info := redisAdmin(t, s).InfoMap(t.Context())
-			stays := info.Item("Stats", "pubsub_patterns") == "1" || info.Item("Replication", "connected_slaves") == "1"
-			if diff := cmp.Diff("0", info.Item("Stats", "evicted_clients")); diff != "" || !stays {
+			admin := redisAdmin(t, s)
+			stays := infoField(t, admin, "pubsub_patterns") == "1" || infoField(t, admin, "connected_slaves") == "1"
+			if diff := cmp.Diff("0", infoField(t, admin, "evicted_clients")); diff != "" || !stays {
 				t.Errorf("the other client stays: %t; evicted clients (-want +got):\n%s", stays, diff)
 			}
 		})

@@ -12,6 +12,7 @@ import (
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
 	"felix/latencydemo/systems/internal/socket"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 // connect opens the connection of a publisher or a subscriber, and logs in.
@@ -40,8 +41,7 @@ func connectTo(ctx context.Context, t *driver.Trial, s *driver.Server, database 
 // change nothing: 0-0 is no valid ID, and nobody listens to the channel. A user may have the right to only one of them.
 func awaitWrites(ctx context.Context, c *socket.Conn, s *driver.Server) error {
 	for _, words := range [][]string{{"XADD", s.Streams[0], "0-0", payloadField, ""}, {"PUBLISH", clients.TrialPrefix(s) + "scout", ""}} {
-		err := askOn(ctx, c, words...)
-		if _, answered := errors.AsType[errorReply](err); err != nil && !answered {
+		if err := unlessRefusal(askOn(ctx, c, words...)); err != nil {
 			return err
 		}
 	}
@@ -60,43 +60,50 @@ func askOn(ctx context.Context, c *socket.Conn, words ...string) error {
 	})
 }
 
-// connectForLibrary opens a connection for go-redis, and sends the password if there is one. The library would send a wrong one
-// twice, in HELLO and in AUTH, and know nothing of s.Logins.
-func connectForLibrary(ctx context.Context, s *driver.Server) (conn net.Conn, err error) {
-	if password(s) == "" {
-		return s.Dial(ctx)
-	}
-	err = s.Connect(ctx, func(ctx context.Context, tcp net.Conn) (err error) {
-		if conn, err = s.Secure(ctx, tcp); err != nil {
-			return err
-		}
-		stop := context.AfterFunc(ctx, func() { _ = tcp.Close() }) // which alone ends a wait for a reply
-		err = logIn(s, func(words ...string) error { return askDirectly(conn, words...) })
-		if !stop() {
-			return ctx.Err()
-		}
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	return conn, nil
+// newClient returns a client for the commands that wait for their replies, which has yet to connect.
+func newClient(s *driver.Server, database int) *resp.Client {
+	answering := s.AtLeast(clients.ServerTimeout).After
+	return &resp.Client{WriteTimeout: answering, ReadTimeout: answering, Dial: func(ctx context.Context) (conn net.Conn, err error) {
+		err = s.AtLeast(clients.ConnectTimeout).Within(ctx, func(ctx context.Context) error {
+			return s.Connect(ctx, func(ctx context.Context, tcp net.Conn) (err error) {
+				if conn, err = s.Secure(ctx, tcp); err != nil {
+					return err
+				}
+				return greet(ctx, conn, s, database)
+			})
+		})
+		return conn, err
+	}}
 }
 
-// askDirectly is askOn for a plain connection, over which the server sends nothing but the reply.
-func askDirectly(conn net.Conn, words ...string) error {
-	_, _ = conn.Write(command(words...)) // if this fails the read does too, unless it finds the server's reason
-	var data []byte
-	for piece := make([]byte, 1<<10); ; {
-		n, readErr := conn.Read(piece)
-		data = append(data, piece[:n]...)
-		var r reply
-		if length, err := r.read(data); length > 0 {
-			return r.err()
-		} else if err = cmp.Or(err, readErr); err != nil {
-			return err
-		}
+// dial returns a client that is connected.
+func dial(ctx context.Context, s *driver.Server) (*resp.Client, error) {
+	c := newClient(s, 0)
+	return c, c.Connect(ctx)
+}
+
+// greet logs in, makes sure that the server takes commands, and selects the database.
+func greet(ctx context.Context, conn net.Conn, s *driver.Server, database int) error {
+	c := resp.Client{Dial: func(context.Context) (net.Conn, error) { return conn, nil }}
+	ask := func(words ...string) error { return c.Do(ctx, words...).Err }
+	err := logIn(s, ask)
+	if err == nil && password(s) != "" { // even a server that is busy answers AUTH
+		err = orBusy(ping(ask))
 	}
+	if err != nil || database == 0 {
+		return err
+	}
+	if err = orBusy(ask("SELECT", strconv.Itoa(database))); isRefusal(err) && !errors.Is(err, driver.ErrBusy) {
+		return &driver.HintError{Err: fmt.Errorf("select the database: %w", err), Hint: "leave the path of the URL out, as a cluster requires"}
+	}
+	return err
+}
+
+func ping(ask func(words ...string) error) error {
+	if err := ask("PING"); !isNoPerm(err) { // a user may be allowed to publish and subscribe, but not to ping
+		return err
+	}
+	return nil
 }
 
 // logIn logs in through ask, which returns the error of the reply to a command.
@@ -110,15 +117,11 @@ func logIn(s *driver.Server, ask func(words ...string) error) error {
 
 func authenticate(s *driver.Server, ask func(words ...string) error) error {
 	if password(s) == "" {
-		if err := ask("PING"); !isNoPerm(err) { // a user may be allowed to publish and subscribe, but not to ping
-			return err
-		}
-		return nil
+		return ping(ask)
 	}
 	err := ask("AUTH", cmp.Or(s.User, "default"), password(s))
 	if s.User == "" && hasCode(err, "ERR") { // before Redis 6 there are no users
-		again := ask("AUTH", password(s))
-		if _, replied := errors.AsType[errorReply](again); replied || again == nil {
+		if again := ask("AUTH", password(s)); unlessRefusal(again) == nil {
 			return again
 		}
 	}

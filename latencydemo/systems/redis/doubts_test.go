@@ -3,11 +3,11 @@ package redis_test
 import (
 	"context"
 	"fmt"
+	"io"
+	"net"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 
 	"felix/internal/plan/workload"
 	"felix/internal/testkit/racetest"
@@ -16,6 +16,7 @@ import (
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/systems/internal/systemtest"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 // The rights that the manual lists for channels: those that a run needs, and those with which it asks.
@@ -27,16 +28,14 @@ const (
 // subscribeOther adds a subscriber of others, which reads nothing unless it keeps up. It returns whether that is still connected.
 func subscribeOther(t *testing.T, s *driver.Server, pattern string, keepsUp bool) (connected func(*testing.T) bool) {
 	admin := redisAdmin(t, s)
-	sub := admin.PSubscribe(t.Context(), pattern)
-	t.Cleanup(func() { sub.Close() })
-	_, err := sub.Receive(t.Context())
+	sub, err := net.Dial("tcp", s.Addr)
 	must(t, err)
-	go func() {
-		for keepsUp && err == nil {
-			_, err = sub.Receive(t.Context())
-		}
-	}()
-	return func(t *testing.T) bool { return admin.PubSubNumPat(t.Context()).Val() == 1 }
+	t.Cleanup(func() { sub.Close() })
+	do(t, &resp.Client{Dial: func(context.Context) (net.Conn, error) { return sub, nil }}, "PSUBSCRIBE", pattern)
+	if keepsUp {
+		go io.Copy(io.Discard, sub)
+	}
+	return func(t *testing.T) bool { return do(t, admin, "PUBSUB", "NUMPAT").Text == "1" }
 }
 
 func onChannels(total int64) func(*runplan.Spec) {
@@ -63,9 +62,9 @@ func TestStreamsNameTheirDoubts(t *testing.T) {
 		Each: []string{"info", "config|get", "xinfo|groups", "xinfo|stream", "type"}, TooMany: 1200,
 		Without: func(t *testing.T, right string) drivertest.Endangered {
 			s, admin, _ := inhabit(t, "allkeys-lru")
-			must(t, admin.ACLSetUser(t.Context(), "bench", strings.Fields("on >pw ~orders* +@stream +type +del +info +config|get")...).Err())
+			do(t, admin, strings.Fields("ACL SETUSER bench on >pw ~orders* +@stream +type +del +info +config|get")...)
 			if right != "" {
-				must(t, admin.ACLSetUser(t.Context(), "bench", "-"+right).Err())
+				do(t, admin, "ACL", "SETUSER", "bench", "-"+right)
 			}
 			intact := func(t *testing.T) bool { return evicted(t, admin) == "0" }
 			return drivertest.Endangered{Addr: s.Addr, Token: "bench:pw", Stream: "orders", Intact: intact}
@@ -73,8 +72,8 @@ func TestStreamsNameTheirDoubts(t *testing.T) {
 	})
 }
 
-func evicted(t *testing.T, admin *redis.Client) string {
-	return admin.InfoMap(t.Context(), "stats").Item("Stats", "evicted_keys")
+func evicted(t *testing.T, admin *resp.Client) string {
+	return infoField(t, admin, "evicted_keys")
 }
 
 // A slow subscriber of a pattern was cut off by a valid run.
@@ -123,18 +122,18 @@ func TestEveryNodeKeepsItsKeys(t *testing.T) {
 	roomy, tight := startRedis(t, fmt.Sprintf(conf, bus)), startRedis(t, fmt.Sprintf(conf, drivertest.FreePort(t)))
 	admin := redisAdmin(t, tight)
 	host, port, _ := strings.Cut(roomy.Addr, ":")
-	must(t, admin.ClusterAddSlotsRange(t.Context(), 0, lastSlot).Err())
-	must(t, admin.Do(t.Context(), "CLUSTER", "MEET", host, port, bus).Err())
+	do(t, admin, "CLUSTER", "ADDSLOTSRANGE", "0", fmt.Sprint(lastSlot))
+	do(t, admin, "CLUSTER", "MEET", host, port, fmt.Sprint(bus))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	for _, node := range []*redis.Client{admin, redisAdmin(t, roomy)} {
-		for !strings.Contains(node.ClusterInfo(ctx).Val(), "cluster_state:ok") {
+	for _, node := range []*resp.Client{admin, redisAdmin(t, roomy)} {
+		for !strings.Contains(node.Do(ctx, "CLUSTER", "INFO").Text, "cluster_state:ok") {
 			role.Sleep(ctx, role.PollEvery)
 			must(t, ctx.Err())
 		}
 	}
 	for i := range 1350 { // which leave about 1 MB
-		must(t, admin.Set(ctx, fmt.Sprint("key", i), strings.Repeat("x", 10_000), 0).Err())
+		do(t, admin, "SET", fmt.Sprint("key", i), strings.Repeat("x", 10_000))
 	}
 	for name, tt := range map[string]struct {
 		from, to *driver.Server

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/redis/go-redis/v9"
 
 	"felix/internal/plan/workload"
 	"felix/internal/testkit/racetest"
@@ -29,23 +28,21 @@ type account struct {
 func (a account) try(t *testing.T) error {
 	const unread = 100
 	s, admin, _ := inhabit(t, "allkeys-lru")
-	must(t, admin.Del(t.Context(), "orders").Err())
-	write := func() {
-		must(t, admin.XAdd(t.Context(), &redis.XAddArgs{Stream: "orders", MaxLen: 2 * unread, Values: []string{"item", "rice"}}).Err())
-	}
+	do(t, admin, "DEL", "orders")
+	write := func() { do(t, admin, "XADD", "orders", "MAXLEN", fmt.Sprint(2*unread), "*", "item", "rice") }
 	for range unread {
 		write()
 	}
-	must(t, admin.ACLSetUser(t.Context(), "bench", strings.Fields("on >pw "+a.rights)...).Err())
-	keys := admin.DBSize(t.Context()).Val()
+	do(t, admin, strings.Fields("ACL SETUSER bench on >pw "+a.rights)...)
+	keys := do(t, admin, "DBSIZE").Text
 	_, err := tryStreams(t, s, workload.Case{Payload: 10_000, NoSubscribers: a.alone}, asBench, trialtest.Checked, func(spec *runplan.Spec) {
 		if spec.Sizes.Total = 2000; a.stream != "" {
 			systemtest.WithStream(a.stream)(spec)
 		}
 	})
 	write()
-	got := []any{evicted(t, admin), admin.DBSize(t.Context()).Val(), admin.XLen(t.Context(), "orders").Val()}
-	if diff := cmp.Diff([]any{"0", keys, int64(unread + 1)}, got); diff != "" {
+	got := []string{evicted(t, admin), do(t, admin, "DBSIZE").Text, do(t, admin, "XLEN", "orders").Text}
+	if diff := cmp.Diff([]string{"0", keys, fmt.Sprint(unread + 1)}, got); diff != "" {
 		t.Errorf("%+v: %v; evicted keys, keys and entries (-want +got):\n%s", a, err, diff)
 	}
 	return err

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/redis/go-redis/v9"
 
 	"felix/internal/plan/levels"
 	"felix/internal/plan/workload"
@@ -21,38 +20,33 @@ import (
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/trialtest"
 	"felix/latencydemo/systems/internal/systemtest"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 // inhabit starts a server of which about 9 MB are free. Its stream orders has an entry that is pending, and one that is unread.
-func inhabit(t *testing.T, policy string) (*driver.Server, *redis.Client, drivertest.Inhabited) {
+func inhabit(t *testing.T, policy string) (*driver.Server, *resp.Client, drivertest.Inhabited) {
 	s := startRedis(t, "maxmemory 64mb\nmaxmemory-policy "+policy)
 	admin, value := redisAdmin(t, s), strings.Repeat("x", 10_000)
-	_, err := admin.Pipelined(t.Context(), func(p redis.Pipeliner) error {
-		for i := range 5500 {
-			p.Set(t.Context(), fmt.Sprint("key", i), value, 0)
-		}
-		return nil
-	})
-	must(t, err)
+	var sets [][]string
+	for i := range 5500 {
+		sets = append(sets, []string{"SET", fmt.Sprint("key", i), value})
+	}
+	for _, reply := range admin.Pipeline(t.Context(), sets...) {
+		must(t, reply.Err)
+	}
 	addOrders(t, admin)
-	must(t, admin.XReadGroup(t.Context(), &redis.XReadGroupArgs{Group: "billing", Consumer: "a", Streams: []string{"orders", ">"}}).Err())
-	must(t, admin.XAdd(t.Context(), &redis.XAddArgs{Stream: "orders", Values: []any{"payload", measure.Marker(0)}}).Err())
+	do(t, admin, "XREADGROUP", "GROUP", "billing", "a", "STREAMS", "orders", ">")
+	do(t, admin, "XADD", "orders", "*", "payload", string(measure.Marker(0)))
 	must(t, addEntry(t.Context(), admin, "invoices"))
 	return s, admin, drivertest.Inhabited{
 		Addr: s.Addr, Existing: "orders", TooMany: 20_000,
 		Write: func(ctx context.Context) error { return addEntry(ctx, admin, "invoices") },
-		Take: func(t *testing.T) []string {
-			all := admin.Keys(t.Context(), "*").Val()
-			for _, g := range admin.XInfoGroups(t.Context(), "orders").Val() {
-				all = append(all, fmt.Sprint(g.Name, " at ", g.LastDeliveredID, " with ", g.Pending))
-			}
-			return append(all, fmt.Sprint(admin.XRangeN(t.Context(), "orders", "-", "+", 2).Val()))
-		},
+		Take:  func(t *testing.T) []string { return ordersAndKeys(t, admin, 2) },
 	}
 }
 
-func addEntry(ctx context.Context, c *redis.Client, stream string) error {
-	return c.XAdd(ctx, &redis.XAddArgs{Stream: stream, Values: []string{"item", "rice"}}).Err()
+func addEntry(ctx context.Context, c *resp.Client, stream string) error {
+	return c.Do(ctx, "XADD", stream, "*", "item", "rice").Err
 }
 
 func TestStreamsHarmNothing(t *testing.T) {
@@ -68,20 +62,21 @@ func TestStreamsHarmNothingWithoutEviction(t *testing.T) {
 	s, admin, in := inhabit(t, "noeviction")
 	write := func(t *testing.T, stream string) { must(t, addEntry(t.Context(), admin, stream)) }
 	remove := func(t *testing.T, stream string) {
-		if admin.Del(t.Context(), stream).Val() != 1 {
+		if do(t, admin, "DEL", stream).Text != "1" {
 			t.Errorf("%s is gone", stream)
 		}
 	}
 	systemtest.Inhabited{
 		Inhabited: in, Flags: []string{"--system", "redis-streams", "--broker", "redis://" + s.Addr}, Delete: remove,
-		Published: func(t *testing.T, stream string) bool { return admin.XLen(t.Context(), stream).Val() > 2 },
+		Published: func(t *testing.T, stream string) bool {
+			length, _ := admin.Do(t.Context(), "XLEN", stream).Int()
+			return length > 2
+		},
 		Uses: map[string]func(*testing.T, string){
 			"replaced": func(t *testing.T, stream string) { remove(t, stream); write(t, stream) },
-			"a string": func(t *testing.T, stream string) { must(t, admin.Set(t.Context(), stream, "1", 0).Err()) },
+			"a string": func(t *testing.T, stream string) { do(t, admin, "SET", stream, "1") },
 			"written":  write,
-			"read": func(t *testing.T, stream string) {
-				must(t, admin.XGroupCreate(t.Context(), stream, "audit", "0").Err())
-			},
+			"read":     func(t *testing.T, stream string) { do(t, admin, "XGROUP", "CREATE", stream, "audit", "0") },
 		},
 	}.CommandsHarmNothing(t)
 	drivertest.HarmsNothing(t, "redis-streams", in)
@@ -168,8 +163,8 @@ func TestHarmIsTheFirstReason(t *testing.T) {
 	s := startRedis(t, "maxmemory 64mb\nmaxmemory-policy volatile-lru")
 	admin, want := redisAdmin(t, s), finding.Finding{Code: finding.CodeHarmed}
 	r := runStreams(t, s, workload.Case{Rate: 500}, meanwhile(func() {
-		admin.Set(t.Context(), "cached", strings.Repeat("x", 6<<20), time.Hour)
-		admin.ConfigSet(t.Context(), "maxmemory", "6mb")
+		admin.Do(t.Context(), "SET", "cached", strings.Repeat("x", 6<<20), "EX", "3600")
+		admin.Do(t.Context(), "CONFIG", "SET", "maxmemory", "6mb")
 		want.Counts.N = 1
 	}))
 	first := append(r.Findings.Reasons(), finding.Finding{})[0]
@@ -189,13 +184,13 @@ func TestStreamWithEntriesOfOthersIsRefused(t *testing.T) {
 		trialtest.MustBeComplete(t, runStreams(t, s, workload.Case{}, systemtest.WithStream("orders")))
 	}
 	must(t, addEntry(t.Context(), admin, "orders"))
-	must(t, admin.XGroupSetID(t.Context(), "orders", "billing", "$").Err())
-	before := admin.XLen(t.Context(), "orders").Val()
+	do(t, admin, "XGROUP", "SETID", "orders", "billing", "$")
+	before := do(t, admin, "XLEN", "orders").Text
 	_, err := tryStreams(t, s, workload.Case{Rate: 1000}, systemtest.WithStream("orders"))
 	systemtest.WantUsageError(t, err, "only its writers know their MAXLEN", "leave out --stream, and measure its twin with --system-set maxlen=N")
 	_, err = tryStreams(t, s, workload.Case{}, systemtest.WithStream("in"), func(spec *runplan.Spec) { spec.Path = &runplan.Path{Stream: "orders"} })
 	systemtest.WantUsageError(t, err, "only its writers know their MAXLEN", "give the path streams of its own")
-	if diff := cmp.Diff(before, admin.XLen(t.Context(), "orders").Val()); diff != "" {
+	if diff := cmp.Diff(before, do(t, admin, "XLEN", "orders").Text); diff != "" {
 		t.Errorf("entries (-before +after):\n%s", diff)
 	}
 }
@@ -209,12 +204,12 @@ func TestEntryOfOthersKeepsANewStream(t *testing.T) {
 	r := runStreams(t, s, workload.Case{Payload: 16_000, Rate: 500}, systemtest.WithStream("new"),
 		meanwhile(func() { must(t, addEntry(t.Context(), admin, "new")) }))
 	var theirs int
-	for _, entry := range admin.XRange(t.Context(), "new", "-", "+").Val() {
-		if entry.Values["item"] != nil {
+	for _, entry := range do(t, admin, "XRANGE", "new", "-", "+").Items {
+		if entry.At(1).Field("item").Text != "" {
 			theirs++
 		}
 	}
-	got := fmt.Sprint(theirs, admin.XInfoGroups(t.Context(), "new").Val(), r.Findings.First(finding.CodeSpared))
+	got := fmt.Sprint(theirs, do(t, admin, "XINFO", "GROUPS", "new").Items, r.Findings.First(finding.CodeSpared))
 	if diff := cmp.Diff("1 [] stream new stays on the server: it has entries of others", got); diff != "" {
 		t.Errorf("their entries, groups and warning (-want +got):\n%s", diff)
 	}
@@ -231,22 +226,22 @@ func TestEndsOfAPathStay(t *testing.T) {
 	defer middle.Close()
 	relay.Go(func() {
 		for last := "0"; ; {
-			read, err := middle.XRead(t.Context(), &redis.XReadArgs{Streams: []string{"in", last}}).Result()
-			if err != nil {
+			read := middle.Do(t.Context(), "XREAD", "BLOCK", "0", "STREAMS", "in", last)
+			if read.Err != nil {
 				return
 			}
-			for _, entry := range read[0].Messages {
-				middle.XAdd(t.Context(), &redis.XAddArgs{Stream: "out", Values: entry.Values})
-				last = entry.ID
+			for _, entry := range read.At(0).At(1).Items {
+				middle.Do(t.Context(), "XADD", "out", "*", "payload", entry.At(1).Field("payload").Text)
+				last = entry.At(0).Text
 			}
 		}
 	})
 	r := runStreams(t, s, workload.Case{}, systemtest.WithStream("in"), func(spec *runplan.Spec) { spec.Path = &runplan.Path{Stream: "out"} })
 	trialtest.MustBeComplete(t, r)
 	for _, end := range []string{"in", "out"} {
-		groups, err := admin.XInfoGroups(t.Context(), end).Result()
-		if named := strings.Contains(strings.Join(r.Warnings, "\n"), "stream "+end+" stays"); err != nil || len(groups) > 0 || !named {
-			t.Errorf("%s: %v, groups %v, warnings %q", end, err, groups, r.Warnings)
+		groups := do(t, admin, "XINFO", "GROUPS", end).Items
+		if named := strings.Contains(strings.Join(r.Warnings, "\n"), "stream "+end+" stays"); len(groups) > 0 || !named {
+			t.Errorf("%s: groups %v, warnings %q", end, groups, r.Warnings)
 		}
 	}
 }

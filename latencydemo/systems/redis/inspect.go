@@ -2,29 +2,27 @@ package redis
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/redis/go-redis/v9"
-
 	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
 	"felix/latencydemo/systems/internal/socket"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 // Inspect implements driver.Inspector. It asks for the version and the limit of a subscriber's output buffer, which a
 // server may refuse to tell. On the user's server it also checks that the user may publish and subscribe.
 func (pubSub) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Facts, error) {
-	facts := driver.Facts{Client: socket.ClientName("github.com/redis/go-redis/v9", "questions")}
+	facts := driver.Facts{Client: socket.OwnClient}
 	c, err := dial(ctx, s)
 	if err != nil {
 		return facts, err
 	}
-	defer func() { _ = c.Close() }() // every reply has been read
+	defer c.Close()
 	facts.Server, facts.Clustered = serverVersion(ctx, c)
 	facts.CutsOff = tlsDefect(facts.Server, s.TLS != nil)
 	if !t.UsersServer {
@@ -33,7 +31,7 @@ func (pubSub) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	facts.FreeBytes, facts.Set = askFreeBytes(ctx, c, t, s), map[string]string{}
 	facts.IdleLimit = askIdleLimit(ctx, c, t)
 	addClientMemory(ctx, c, t, facts.Set)
-	if limit, told := limitIn(c.ConfigGet(ctx, limitKey).Val()[limitKey], "pubsub"); told { // hosted servers often refuse CONFIG
+	if limit, told := limitIn(configValue(ctx, c, limitKey), "pubsub"); told { // hosted servers often refuse CONFIG
 		value := limit.String()
 		if given, err := parseLimit(t.Set[setOutputBuffer]); err == nil && given == limit {
 			value = t.Set[setOutputBuffer] // another spelling is no contradiction
@@ -56,32 +54,25 @@ func (pubSub) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 // isStream reports whether the server tells that a key is a Stream.
 func isStream(ctx context.Context, s *driver.Server, key string) bool {
 	var kind string
-	err := inDatabase(ctx, s, func(c *redis.Client) (err error) {
-		kind, err = c.Type(ctx, key).Result()
-		return err
+	err := inDatabase(ctx, s, func(c *resp.Client) error {
+		kind = c.Do(ctx, "TYPE", key).Text
+		return nil
 	})
 	return err == nil && kind == typeStream
 }
 
 // serverVersion returns the name and version of the server, or "" if it does not tell, and whether it is a node of a cluster.
 // No ACL can forbid HELLO, but servers before Redis 6 know only INFO.
-func serverVersion(ctx context.Context, c *redis.Client) (version string, clustered bool) {
-	if hello, err := c.Do(ctx, "HELLO", 2).Slice(); err == nil {
-		fields := map[any]any{}
-		for pair := range slices.Chunk(hello, 2) {
-			if name, ok := pair[0].(string); ok && len(pair) == 2 {
-				fields[name] = pair[1]
-			}
-		}
-		if name, version := fields["server"], fields["version"]; name != nil && version != nil {
-			return fmt.Sprintf("%v %v", name, version), fields["mode"] == "cluster"
-		}
+func serverVersion(ctx context.Context, c *resp.Client) (version string, clustered bool) {
+	hello := c.Do(ctx, "HELLO", "2")
+	if name, version := hello.Field("server").Text, hello.Field("version").Text; name != "" && version != "" {
+		return name + " " + version, hello.Field("mode").Text == "cluster"
 	}
-	info := c.InfoMap(ctx, "server")
-	if version = info.Item("Server", "redis_version"); version != "" {
+	info, _ := askInfo(ctx, c, "server") // which is empty after an error
+	if version = info["redis_version"]; version != "" {
 		version = "redis " + version
 	}
-	return version, info.Item("Server", "redis_mode") == "cluster"
+	return version, info["redis_mode"] == "cluster"
 }
 
 var haveTLSDefect = regexp.MustCompile(`^(redis (7\.\d+|8\.[0-8])\.\d+|valkey 8\.0\.[0-2])$`)
@@ -110,28 +101,27 @@ func limitIn(value string, namesOfClass ...string) (limit bufferLimit, told bool
 	return bufferLimit{}, false
 }
 
-// checkChannels subscribes to the channels and leaves them again. Publishers learn of a missing permission from the
+// checkChannels subscribes c to the channels, so it can only be closed. Publishers learn of a missing permission from the
 // reply to their first message.
-func checkChannels(ctx context.Context, s *driver.Server, c *redis.Client, channels []string) error {
+func checkChannels(ctx context.Context, s *driver.Server, c *resp.Client, channels []string) error {
 	const hint = "allow the user +subscribe, +publish and the channel, or name another channel with --stream"
-	return trySubscription(ctx, s, c.Subscribe(ctx, channels...), channels[0], hint)
+	return trySubscription(ctx, s, c, "SUBSCRIBE", channels, hint)
 }
 
 // checkPatterns is checkChannels for streams that are spread.
-func checkPatterns(ctx context.Context, s *driver.Server, c *redis.Client, spread driver.Spread, streams []string) error {
+func checkPatterns(ctx context.Context, s *driver.Server, c *resp.Client, spread driver.Spread, streams []string) error {
 	patterns := phrase.Each(streams, func(stream string) string { return patternOf(spread, stream) })
 	const hint = "allow the user +psubscribe, +publish and exactly this pattern, or choose another with --stream"
-	return trySubscription(ctx, s, c.PSubscribe(ctx, patterns...), patterns[0], hint)
+	return trySubscription(ctx, s, c, "PSUBSCRIBE", patterns, hint)
 }
 
-// trySubscription waits until the server confirms sub, and closes it. name and hint are for a refusal.
-func trySubscription(ctx context.Context, s *driver.Server, sub *redis.PubSub, name, hint string) error {
+// trySubscription waits until the server confirms the first of the names. hint is for a refusal.
+func trySubscription(ctx context.Context, s *driver.Server, c *resp.Client, verb string, names []string, hint string) error {
 	err := s.AtLeast(clients.ServerTimeout).Within(ctx, func(ctx context.Context) error {
-		_, err := sub.Receive(ctx)
-		return err
+		return c.Do(ctx, append([]string{verb}, names...)...).Err
 	})
 	if isNoPerm(err) {
-		err = &driver.HintError{Err: fmt.Errorf("the server refused the subscription to %s: %w", name, err), Hint: hint}
+		return &driver.HintError{Err: fmt.Errorf("the server refused the subscription to %s: %w", names[0], err), Hint: hint}
 	}
-	return errors.Join(err, sub.Close())
+	return err
 }

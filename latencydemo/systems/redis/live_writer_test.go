@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"felix/internal/plan/workload"
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/trial/role"
@@ -20,31 +18,30 @@ import (
 func cappedOrders(t *testing.T, readEvery time.Duration, deletes bool) systemtest.UsersStream {
 	s := startRedis(t, "")
 	admin := redisAdmin(t, s)
-	must(t, admin.XGroupCreateMkStream(t.Context(), "orders", "billing", "0").Err())
+	do(t, admin, "XGROUP", "CREATE", "orders", "billing", "0", "MKSTREAM")
 	ctx, stop := context.WithCancel(t.Context())
 	var working sync.WaitGroup
 	var kept []string
 	working.Go(func() {
-		const noWait = -1
 		for ; ctx.Err() == nil; role.Sleep(ctx, readEvery) {
-			args := &redis.XReadGroupArgs{Group: "billing", Consumer: "a", Streams: []string{"orders", ">"}, Count: 1, Block: noWait, NoAck: true}
-			if read := admin.XReadGroup(t.Context(), args).Val(); len(read) > 0 && deletes {
-				entry := read[0].Messages[0]
-				kept = append(kept, fmt.Sprint(entry.Values["item"]))
-				admin.XDel(t.Context(), "orders", entry.ID)
+			read := admin.Do(t.Context(), "XREADGROUP", "GROUP", "billing", "a", "COUNT", "1", "NOACK", "STREAMS", "orders", ">")
+			if len(read.Items) > 0 && deletes {
+				entry := read.At(0).At(1).At(0)
+				kept = append(kept, entry.At(1).Field("item").Text)
+				admin.Do(t.Context(), "XDEL", "orders", entry.At(0).Text)
 			}
 		}
 	})
 	return systemtest.UsersStream{
 		Addr: s.Addr,
 		Write: func(payload string) error {
-			return admin.XAdd(t.Context(), &redis.XAddArgs{Stream: "orders", MaxLen: 1000, Approx: true, Values: []string{"item", payload}}).Err()
+			return admin.Do(t.Context(), "XADD", "orders", "MAXLEN", "~", "1000", "*", "item", payload).Err
 		},
 		Kept: func() []string {
 			stop()
 			working.Wait()
-			for _, entry := range admin.XRange(t.Context(), "orders", "-", "+").Val() {
-				kept = append(kept, fmt.Sprint(entry.Values["item"]))
+			for _, entry := range do(t, admin, "XRANGE", "orders", "-", "+").Items {
+				kept = append(kept, entry.At(1).Field("item").Text)
 			}
 			return kept
 		},

@@ -8,6 +8,7 @@ import (
 	"felix/internal/felix/fifo"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/socket"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 func (pubSub) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Publishers, error) {
@@ -80,7 +81,7 @@ func (c *publisherConn) Handle(data []byte) (int, error) {
 		return 0, cmp.Or(r.err(), socket.Garbled(data))
 	case r.kind == c.kindOfAck(), c.unanswered.Front().ping: // even a refused ping is a sign of life
 		c.resolve(nil)
-	case r.kind == kindError:
+	case r.kind == resp.KindError:
 		c.resolve(c.refusalOf(r.err()))
 	default: // a PONG must not pass for the ack that the server has left out
 		return 0, socket.Garbled(data)
@@ -91,9 +92,9 @@ func (c *publisherConn) Handle(data []byte) (int, error) {
 // kindOfAck tells the reply to PUBLISH, which counts receivers, from that to XADD, which is the ID of the entry.
 func (c *publisherConn) kindOfAck() byte {
 	if c.adding != nil {
-		return kindString
+		return resp.KindString
 	}
-	return kindInteger
+	return resp.KindInteger
 }
 
 // resolve gives the oldest unanswered command its outcome.

@@ -3,28 +3,27 @@ package redis
 import (
 	"context"
 
-	"github.com/redis/go-redis/v9"
-
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 // questioner keeps a connection for the questions that one node gets during a trial.
 type questioner struct {
 	server *driver.Server
-	dial   func(context.Context, *driver.Server, ...func(*redis.Options)) (*redis.Client, error)
-	client *redis.Client // nil before the first question, and after an error
+	dial   func(context.Context, *driver.Server) (*resp.Client, error)
+	client *resp.Client // nil before the first question, and after an error
 }
 
 // asking calls do with a client that is connected.
-func (q *questioner) asking(ctx context.Context, do func(*redis.Client) error) (err error) {
+func (q *questioner) asking(ctx context.Context, do func(*resp.Client) error) (err error) {
 	if q.client == nil {
-		if q.client, err = q.dial(ctx, q.server); err != nil {
+		c, err := q.dial(ctx, q.server)
+		if err != nil {
 			return err
 		}
+		q.client = c
 	}
-	c := q.client
-	stop := context.AfterFunc(ctx, func() { _ = c.Close() }) // which alone ends a wait for a reply
-	if err = do(c); !stop() || err != nil {
+	if err = do(q.client); err != nil {
 		q.Close()
 	}
 	return err
@@ -32,7 +31,7 @@ func (q *questioner) asking(ctx context.Context, do func(*redis.Client) error) (
 
 func (q *questioner) Close() {
 	if q.client != nil {
-		_ = q.client.Close() // it has only asked
+		q.client.Close()
 		q.client = nil
 	}
 }

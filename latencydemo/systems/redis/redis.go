@@ -3,16 +3,10 @@ package redis
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"net"
 	"strconv"
 	"strings"
-	"sync/atomic"
-	"time"
-
-	"github.com/redis/go-redis/v9"
 
 	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
@@ -24,7 +18,6 @@ import (
 func init() {
 	driver.Register("redis", pubSub{})
 	driver.Register(streamsSystem, streams{})
-	redis.SetLogger(noLog{}) // the client logs only errors that it also returns
 }
 
 // pubSub implements driver.Driver for Redis, so that the benchmark can measure PUBLISH and SUBSCRIBE. Redis replies to
@@ -197,57 +190,3 @@ func (l bufferLimit) String() string {
 	}
 	return fmt.Sprintf("%s %s %d", size(l.hard), size(l.soft), l.seconds)
 }
-
-// dial connects go-redis to s, with the options for the questions before a trial, as far as edits leave them.
-func dial(ctx context.Context, s *driver.Server, edits ...func(*redis.Options)) (*redis.Client, error) {
-	connecting, answering := s.AtLeast(clients.ConnectTimeout), s.AtLeast(clients.ServerTimeout)
-	var accepted atomic.Bool
-	options := &redis.Options{
-		Dialer: func(ctx context.Context, _, _ string) (conn net.Conn, err error) {
-			err = connecting.Within(ctx, func(ctx context.Context) error {
-				conn, err = connectForLibrary(ctx, s)
-				return err
-			})
-			accepted.Store(err == nil)
-			return conn, err
-		},
-		Addr:             s.Addr,
-		Protocol:         2,
-		DisableIdentity:  true,
-		PoolSize:         1,
-		PipelinePoolSize: -1,                             // pipelines use that connection too
-		DialTimeout:      connecting.After + time.Second, // never reached
-		DialerRetries:    1,
-		MaxRetries:       -1, // never retry
-		// go-redis ignores context cancellation, so calls need timeouts in case the server stops answering.
-		ReadTimeout:           answering.After,
-		WriteTimeout:          answering.After,
-		ContextTimeoutEnabled: true,
-	}
-	for _, edit := range edits {
-		edit(options)
-	}
-	c := redis.NewClient(options)
-	connectingAndPing := connecting
-	connectingAndPing.After += time.Second // ends later, so that the error of the dial is the one reported
-	err := connectingAndPing.Within(ctx, func(ctx context.Context) error {
-		err := c.Ping(ctx).Err()
-		if accepted.Load() {
-			err = driver.Unanswered(err, false)
-		}
-		return orBusy(err)
-	})
-	if err != nil && !isNoPerm(err) { // a user may be allowed to publish and subscribe, but not to ping
-		_ = c.Close() // err says more
-		if redis.IsAuthError(err) && !errors.Is(err, driver.ErrLogin) {
-			err = fmt.Errorf("%w: %w", driver.ErrLogin, err)
-		}
-		return nil, err
-	}
-	return c, nil
-}
-
-// noLog is a go-redis logger that discards its input.
-type noLog struct{}
-
-func (noLog) Printf(context.Context, string, ...any) {}

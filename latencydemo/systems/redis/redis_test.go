@@ -7,8 +7,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/redis/go-redis/v9"
-
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	_ "felix/internal/testkit/hermetic"
@@ -16,6 +14,7 @@ import (
 	"felix/latencydemo/driver/drivertest"
 	"felix/latencydemo/internal/trial/trialtest"
 	"felix/latencydemo/systems/internal/systemtest"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 func TestMain(m *testing.M) { os.Exit(systemtest.Main(m, "../../..")) }
@@ -29,13 +28,25 @@ func startRedis(t *testing.T, lines string) *driver.Server {
 	})
 }
 
-func redisAdmin(t *testing.T, s *driver.Server) *redis.Client {
-	c := redis.NewClient(&redis.Options{Addr: s.Addr})
-	t.Cleanup(func() { _ = c.Close() })
-	return c
+func redisAdmin(t *testing.T, s *driver.Server) *resp.Client {
+	return systemtest.RedisClient(t, s.Addr)
 }
 
-// In a closed loop, go-redis once sent the pipelines through a pool of its own.
+// do sends a command that must succeed.
+func do(t *testing.T, c *resp.Client, words ...string) resp.Reply {
+	t.Helper()
+	reply := c.Do(t.Context(), words...)
+	must(t, reply.Err)
+	return reply
+}
+
+// infoField returns a value from the reply to INFO, or "".
+func infoField(t *testing.T, c *resp.Client, name string) string {
+	_, rest, _ := strings.Cut(do(t, c, "INFO").Text, "\n"+name+":")
+	value, _, _ := strings.Cut(rest, "\r")
+	return value
+}
+
 func TestRedisPubConns(t *testing.T) {
 	t.Parallel()
 	const publishers = 4
@@ -67,9 +78,9 @@ func TestRedisPubConns(t *testing.T) {
 			})
 		}
 		running.Wait()
-		clients, err := redisAdmin(t, s).ClientList(t.Context()).Result()
-		if err != nil || strings.Count(clients, "cmd=publish") != conns || strings.Contains(clients, "cmd=ping") {
-			t.Errorf("--pub-conns %d: want as many connections, all of which publish; %v\n%s", conns, err, clients)
+		clients := do(t, redisAdmin(t, s), "CLIENT", "LIST").Text
+		if strings.Count(clients, "cmd=publish") != conns || strings.Contains(clients, "cmd=ping") {
+			t.Errorf("--pub-conns %d: want as many connections, all of which publish:\n%s", conns, clients)
 		}
 		if err := pubs.Close(t.Context()); err != nil {
 			t.Error(err)
@@ -87,7 +98,7 @@ func TestRedisProductionLimit(t *testing.T) {
 	}
 	limits := func(s *driver.Server) string {
 		const key = "client-output-buffer-limit"
-		return redisAdmin(t, s).ConfigGet(t.Context(), key).Val()[key]
+		return do(t, redisAdmin(t, s), "CONFIG", "GET", key).Field(key).Text
 	}
 	ours := limits(drivertest.StartServer(t, func(at driver.Listen) driver.Command { return pubSub.Serve(&driver.Trial{Set: set}, at) }))
 	if own := limits(startRedis(t, "")); ours != own || own == "" {
@@ -118,7 +129,7 @@ func TestRedisAsksUsersServer(t *testing.T) {
 			if p := r.Promise; p.SlowReader != tt.slow || p.SlowReaderAssumed != (tt.from != "server") {
 				t.Errorf("promise %v, want slow readers: %s", p, tt.slow)
 			}
-			version := "redis " + redisAdmin(t, s).InfoMap(t.Context(), "server").Item("Server", "redis_version")
+			version := "redis " + infoField(t, redisAdmin(t, s), "redis_version")
 			if got := r.Versions.Server; got == nil || *got != version {
 				t.Errorf("the server's version is %v, want %s", got, version)
 			}

@@ -1,18 +1,10 @@
 package redis
 
 import (
-	"fmt"
+	"strconv"
 
 	"felix/latencydemo/systems/internal/socket"
-)
-
-// The first bytes of the values of RESP 2, the protocol of Redis.
-const (
-	kindStatus  = '+'
-	kindError   = '-'
-	kindInteger = ':'
-	kindString  = '$'
-	kindArray   = '*'
+	"felix/latencydemo/systems/redis/resp"
 )
 
 // reply is a value or an array of values, in the buffer of a connection.
@@ -25,7 +17,7 @@ type reply struct {
 // read takes the reply at the start of data and returns its length, or 0 if it is incomplete.
 func (r *reply) read(data []byte) (length int, err error) {
 	r.count = 1
-	if r.kind, r.items[0], length, err = cutValue(data); length == 0 || r.kind != kindArray {
+	if r.kind, r.items[0], length, err = resp.Cut(data); length == 0 || r.kind != resp.KindArray {
 		return length, err
 	}
 	var ok bool
@@ -33,35 +25,16 @@ func (r *reply) read(data []byte) (length int, err error) {
 		return 0, socket.Garbled(data)
 	}
 	for i := range r.count {
-		kind, item, n, err := cutValue(data[length:])
+		kind, item, n, err := resp.Cut(data[length:])
 		if n == 0 {
 			return 0, err
 		}
-		if kind == kindArray {
+		if kind == resp.KindArray {
 			return 0, socket.Garbled(data)
 		}
 		r.items[i], length = item, length+n
 	}
 	return length, nil
-}
-
-// cutValue returns the value at the start of data, or the count of an array. n is 0 if it is incomplete.
-func cutValue(data []byte) (kind byte, value []byte, n int, err error) {
-	line, n, err := socket.Line(data)
-	if n == 0 {
-		return 0, nil, 0, err
-	}
-	switch kind = data[0]; kind {
-	case kindStatus, kindError, kindInteger, kindArray:
-		return kind, line[1:], n, nil
-	case kindString:
-		value, more, err := socket.Payload(data[n:], line[1:])
-		if more == 0 {
-			return 0, nil, 0, err
-		}
-		return kind, value, n + more, nil
-	}
-	return 0, nil, 0, socket.Garbled(data)
 }
 
 // isEvent reports whether r tells a subscriber of the named event. The channel and a value then follow the name.
@@ -72,24 +45,15 @@ func (r *reply) isPatternMessage() bool { return r.count == 4 && string(r.items[
 
 // err returns the error that r is, or nil.
 func (r *reply) err() error {
-	if r.kind != kindError {
+	if r.kind != resp.KindError {
 		return nil
 	}
-	return errorReply(r.items[0])
+	return resp.Error(r.items[0])
 }
 
-// errorReply is an error in the server's words.
-type errorReply string
+func decimal(n int64) string { return strconv.FormatInt(n, 10) }
 
-func (e errorReply) Error() string { return string(e) }
-
-func command(words ...string) []byte {
-	b := fmt.Appendf(nil, "%c%d%s", kindArray, len(words), socket.LineEnd)
-	for _, word := range words {
-		b = socket.AppendPayload(append(b, kindString), word)
-	}
-	return b
-}
+func command(words ...string) []byte { return resp.AppendCommand(nil, words...) }
 
 const (
 	pingCommand     = "*1\r\n$4\r\nPING\r\n"
@@ -98,6 +62,6 @@ const (
 )
 
 func appendPublish[Name string | []byte](b []byte, channel Name, payload []byte) []byte {
-	b = socket.AppendPayload(append(append(b, publishStart...), kindString), channel)
-	return socket.AppendPayload(append(b, kindString), payload)
+	b = socket.AppendPayload(append(append(b, publishStart...), resp.KindString), channel)
+	return socket.AppendPayload(append(b, resp.KindString), payload)
 }

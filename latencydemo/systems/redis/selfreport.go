@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/url"
 	"slices"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 // Sources implements driver.SelfReporter.
@@ -29,25 +27,9 @@ func sources(t *driver.Trial, nodes []*driver.Server, ofLoad []string) (all []dr
 		ofLoad = slices.Concat(channelCommands, streamCommands)
 	}
 	for _, node := range nodes {
-		all = append(all, &source{questioner: questioner{server: node, dial: dialPromptly}, own: slices.Concat(questionCommands, ofLoad)})
+		all = append(all, &source{questioner: questioner{server: node, dial: dial}, own: slices.Concat(questionCommands, ofLoad)})
 	}
 	return all
-}
-
-// dialPromptly is dial, except that it stops waiting for a silent server as soon as ctx is cancelled.
-func dialPromptly(ctx context.Context, s *driver.Server, edits ...func(*redis.Options)) (*redis.Client, error) {
-	abandoned, abandon := context.WithCancel(context.WithoutCancel(ctx))
-	defer context.AfterFunc(ctx, abandon)()
-	return dial(ctx, s, append(edits, func(o *redis.Options) {
-		open := o.Dialer
-		o.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
-			conn, err := open(ctx, network, addr)
-			if err == nil {
-				context.AfterFunc(abandoned, func() { _ = conn.Close() }) // the wait then fails
-			}
-			return conn, err
-		}
-	})...)
 }
 
 // source implements driver.Source for one node. Unless something has happened, an answer takes one round trip.
@@ -66,7 +48,7 @@ func (*source) Name() string    { return "INFO" }
 func (*source) Admin() *url.URL { return nil }
 
 func (s *source) Ask(ctx context.Context) (report driver.SelfReport, err error) {
-	err = s.asking(ctx, func(c *redis.Client) (err error) {
+	err = s.asking(ctx, func(c *resp.Client) (err error) {
 		report, err = s.askOver(ctx, c)
 		return err
 	})
@@ -80,27 +62,25 @@ func (s *source) Ask(ctx context.Context) (report driver.SelfReport, err error) 
 }
 
 func (s *source) Ping(ctx context.Context) (took time.Duration, err error) {
-	err = s.asking(ctx, func(c *redis.Client) error {
+	err = s.asking(ctx, func(c *resp.Client) error {
 		began := time.Now()
-		err := c.Ping(ctx).Err()
+		err := c.Do(ctx, "PING").Err
 		took = time.Since(began)
 		return unlessRefusal(err)
 	})
 	return took, err
 }
 
-func (s *source) askOver(ctx context.Context, c *redis.Client) (driver.SelfReport, error) {
-	pipe := c.Pipeline()
-	newest := s.slowLog.askNewest(ctx, pipe) // first, so that the statistics know each of its commands
+func (s *source) askOver(ctx context.Context, c *resp.Client) (driver.SelfReport, error) {
 	// Before Redis 7, INFO takes only one section, and "all" would make later versions compute percentiles.
-	general, commands, debug := pipe.Info(ctx), pipe.Info(ctx, "commandstats"), pipe.Info(ctx, "debug")
-	if _, err := pipe.Exec(ctx); unlessRefusal(err) != nil {
+	sections := [][]string{{"INFO"}, {"INFO", "commandstats"}, {"INFO", "debug"}}
+	ofLog := s.slowLog.askNewest() // first, so that the statistics know each of its commands
+	replies := c.Pipeline(ctx, append(ofLog, sections...)...)
+	newest, told := replies[:len(ofLog)], replies[len(ofLog):]
+	if err := told[0].Err; err != nil {
 		return driver.SelfReport{}, err
 	}
-	if err := general.Err(); err != nil {
-		return driver.SelfReport{}, err
-	}
-	text := general.Val() + "\n" + commands.Val() + "\n" + debug.Val()
+	text := told[0].Text + "\n" + told[1].Text + "\n" + told[2].Text
 	now := parseInfo(text)
 	report, totals := now.usage(), now.commands()
 	if report.Process != s.process {

@@ -1,12 +1,14 @@
 package redis
 
 import (
+	"context"
 	"math"
 	"strconv"
 	"strings"
 	"time"
 
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 // info has the fields of replies to INFO by name. Hosted servers and proxies leave many out.
@@ -20,6 +22,12 @@ func parseInfo(text string) info {
 		}
 	}
 	return fields
+}
+
+// askInfo asks for one section, or for the usual ones.
+func askInfo(ctx context.Context, c *resp.Client, section ...string) (info, error) {
+	reply := c.Do(ctx, append([]string{"INFO"}, section...)...)
+	return parseInfo(reply.Text), reply.Err
 }
 
 // parseCount parses a number that is not negative, and that fits a time.Duration if it counts microseconds.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/redis/go-redis/v9"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 // mostListed is the number of clients beyond which listing them would itself hold the server up for milliseconds.
@@ -20,26 +20,23 @@ type monitorWatch struct {
 	cannotAsk bool // for single clients, as before Redis 6.2
 }
 
-func (w *monitorWatch) count(ctx context.Context, c *redis.Client, now info, totals commandTotals) (int, error) {
+func (w *monitorWatch) count(ctx context.Context, c *resp.Client, now info, totals commandTotals) (int, error) {
 	connected, told := now.count("connected_clients")
 	calls, few := totals["monitor"].Calls, told && connected <= mostListed
 	all := few && (!w.listed || calls != w.calls || w.cannotAsk && len(w.ids) > 0)
-	question := []any{"CLIENT", "LIST"}
+	question := []string{"CLIENT", "LIST"}
 	switch {
 	case w.forbidden || !all && (len(w.ids) == 0 || w.cannotAsk):
 		return 0, nil
 	case !all:
-		question = append(question, "ID")
-		for _, id := range w.ids {
-			question = append(question, id)
-		}
+		question = append(append(question, "ID"), w.ids...)
 	}
-	list, err := c.Do(ctx, question...).Text()
-	if err != nil {
+	list := c.Do(ctx, question...)
+	if err := list.Err; err != nil {
 		w.forbidden, w.cannotAsk = all && isForbidden(err), w.cannotAsk || !all && isForbidden(err)
 		return 0, unlessRefusal(err)
 	}
-	if w.ids = monitorsIn(list); all {
+	if w.ids = monitorsIn(list.Text); all {
 		w.listed, w.calls = true, calls
 	}
 	return len(w.ids), nil

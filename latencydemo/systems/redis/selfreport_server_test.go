@@ -24,7 +24,7 @@ func TestServerTellsAboutItself(t *testing.T) {
 	t.Parallel()
 	s := startRedis(t, "slowlog-log-slower-than 0\nslowlog-max-len 5000\nuser blind on >pw +ping\nuser half on >pw +ping +info")
 	admin, ctx := redisAdmin(t, s), t.Context()
-	must(t, admin.Ping(ctx).Err()) // so that its login is over
+	do(t, admin, "PING") // so that it is connected
 	as := func(user string) *driver.Server { return &driver.Server{Addr: s.Addr, User: user, Password: "pw"} }
 	answers := func(source driver.Source) driver.SelfReport {
 		report, err := source.Ask(ctx)
@@ -58,8 +58,8 @@ func TestServerTellsAboutItself(t *testing.T) {
 	t.Run("each holdup is told once", func(t *testing.T) {
 		source := systemtest.SourceOf(t, workload.SystemRedis, &driver.Trial{}, s)
 		answers(source)
-		must(t, admin.Keys(ctx, "secret*").Err())
-		must(t, admin.BgSave(ctx).Err())
+		do(t, admin, "KEYS", "secret*")
+		do(t, admin, "BGSAVE")
 		report, others := answers(source), []string{"BGSAVE", "KEYS"}
 		forked := slices.ContainsFunc(report.Holdups, func(h driver.Holdup) bool { return h.Kind == driver.HoldupFork && h.Length > 0 })
 		if diff := cmp.Diff([][2][]string{{others, others}, {others, nil}}, [][2][]string{names(report), names(answers(source))}); diff != "" || !forked {
@@ -71,10 +71,12 @@ func TestServerTellsAboutItself(t *testing.T) {
 		answers(source)
 		const calls = 1000
 		for range calls {
-			must(t, admin.Exists(ctx, "a").Err())
+			do(t, admin, "EXISTS", "a")
 		}
 		report := answers(source)
-		if n, kept := len(report.Holdups), admin.SlowLogLen(ctx).Val(); n == 0 || n > 32 || report.Others["EXISTS"].Calls != calls || kept < calls {
+		kept, err := admin.Do(ctx, "SLOWLOG", "LEN").Int()
+		must(t, err)
+		if n := len(report.Holdups); n == 0 || n > 32 || report.Others["EXISTS"].Calls != calls || kept < calls {
 			t.Errorf("%d holdups, %+v, and %d entries are left", n, report.Others, kept)
 		}
 	})
@@ -102,17 +104,17 @@ func TestServerTellsAboutItself(t *testing.T) {
 			}
 		}
 		source := systemtest.SourceOf(t, workload.SystemRedis, &driver.Trial{}, as("half"))
-		denials := func() string { return admin.InfoMap(ctx, "errorstats").Item("Errorstats", "errorstat_NOPERM") }
+		denials := func() string { return infoField(t, admin, "errorstat_NOPERM") }
 		answers(source)
 		before := denials()
-		must(t, admin.Keys(ctx, "*").Err())
+		do(t, admin, "KEYS", "*")
 		if diff := cmp.Diff([2][]string{{"KEYS"}, nil}, names(answers(source))); diff != "" || denials() != before {
 			t.Errorf("denials went from %s to %s (-want +got):\n%s", before, denials(), diff)
 		}
 	})
 }
 
-// The client library would wait for its timeout, and the end of the trial with it.
+// A question that waited for its timeout would hold up the end of the trial.
 func TestCancelledQuestionHangsUp(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)

@@ -6,9 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 // mostSlowEntries bounds the cost of one answer, however long the log is. The server cuts an entry to about 4 KiB.
@@ -32,21 +31,21 @@ type slowEntry struct {
 	bytes  int
 }
 
-// askNewest returns nil if the user may not ask.
-func (l *slowLog) askNewest(ctx context.Context, pipe redis.Pipeliner) *redis.Cmd {
+// askNewest returns one command, or none if the user may not ask.
+func (l *slowLog) askNewest() [][]string {
 	if l.forbidden {
 		return nil
 	}
-	return pipe.Do(ctx, "SLOWLOG", "GET", 1)
+	return [][]string{{"SLOWLOG", "GET", "1"}}
 }
 
-// added returns the entries since its last call, up to the one in the reply to askNewest.
-func (l *slowLog) added(ctx context.Context, c *redis.Client, newest *redis.Cmd) ([]slowEntry, error) {
-	if newest == nil || newest.Err() != nil {
-		l.forbidden, l.begun = newest == nil || isForbidden(newest.Err()), false
+// added returns the entries since its last call, up to the one in the replies to askNewest.
+func (l *slowLog) added(ctx context.Context, c *resp.Client, newest []resp.Reply) ([]slowEntry, error) {
+	if len(newest) == 0 || newest[0].Err != nil {
+		l.forbidden, l.begun = len(newest) == 0 || isForbidden(newest[0].Err), false
 		return nil, nil
 	}
-	entries := parseSlowLog(newest.Val())
+	entries := parseSlowLog(newest[0])
 	from, to := l.nextID, l.nextID
 	if len(entries) > 0 {
 		to = entries[0].id + 1
@@ -56,8 +55,8 @@ func (l *slowLog) added(ctx context.Context, c *redis.Client, newest *redis.Cmd)
 	}
 	if to-from > 1 {
 		const meanwhile = 4 // entries that may come before the server gets this question
-		more, err := c.Do(ctx, "SLOWLOG", "GET", min(to-from, mostSlowEntries-meanwhile)+meanwhile).Result()
-		if unlessRefusal(err) != nil {
+		more := c.Do(ctx, "SLOWLOG", "GET", decimal(min(to-from, mostSlowEntries-meanwhile)+meanwhile))
+		if err := unlessRefusal(more.Err); err != nil {
 			return nil, err
 		}
 		older := slices.DeleteFunc(parseSlowLog(more), func(e slowEntry) bool { return e.id >= entries[0].id })
@@ -69,29 +68,19 @@ func (l *slowLog) added(ctx context.Context, c *redis.Client, newest *redis.Cmd)
 
 // parseSlowLog reads the reply to SLOWLOG GET, and skips what is no entry. An entry has its id, its time in whole seconds, its length,
 // the command and, since Redis 4, the address and the name of the client.
-func parseSlowLog(reply any) (entries []slowEntry) {
+func parseSlowLog(reply resp.Reply) (entries []slowEntry) {
 	const idAt, lengthAt, commandAt, clientAt = 0, 2, 3, 4
 	const most = 1 << 53 // so that no sum or product overflows
-	list, _ := reply.([]any)
-	for _, item := range list {
-		fields, _ := item.([]any)
-		if len(fields) <= commandAt {
+	for _, fields := range reply.Items {
+		id, noID := fields.At(idAt).Int()
+		length, noLength := fields.At(lengthAt).Int()
+		if len(fields.Items) <= commandAt || noID != nil || noLength != nil || min(id, length) < 0 || max(id, length) >= most {
 			continue
 		}
-		id, hasID := fields[idAt].(int64)
-		length, hasLength := fields[lengthAt].(int64)
-		if !hasID || !hasLength || min(id, length) < 0 || max(id, length) >= most {
-			continue
-		}
-		e := slowEntry{id: id, length: microseconds(length)}
-		if len(fields) > clientAt {
-			e.client, _ = fields[clientAt].(string)
-		}
-		words, _ := fields[commandAt].([]any)
-		for i, word := range words {
-			text, _ := word.(string)
-			if e.bytes += len(text); i < len(e.words) {
-				e.words[i] = strings.ToLower(text)
+		e := slowEntry{id: id, length: microseconds(length), client: fields.At(clientAt).Text}
+		for i, word := range fields.At(commandAt).Items {
+			if e.bytes += len(word.Text); i < len(e.words) {
+				e.words[i] = strings.ToLower(word.Text)
 			}
 		}
 		entries = append(entries, e)

@@ -2,6 +2,7 @@ package redis
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 const us = time.Microsecond
@@ -121,6 +123,17 @@ func logged(id, usec int64, client string, words ...any) any {
 	return []any{id, int64(1798863764), usec, words, client, ""}
 }
 
+func asReply(value any) (r resp.Reply) {
+	list, isList := value.([]any)
+	if !isList && value != nil {
+		r.Text = fmt.Sprint(value)
+	}
+	for _, item := range list {
+		r.Items = append(r.Items, asReply(item))
+	}
+	return r
+}
+
 func TestHoldupsInTheSlowLog(t *testing.T) {
 	const client = "127.0.0.1:46844"
 	known := parseInfo(recorded(t, "redis") + "cmdstat_config|set:calls=1,usec=9\r\n").commands()
@@ -144,7 +157,7 @@ func TestHoldupsInTheSlowLog(t *testing.T) {
 		"a renamed command":  {[]any{logged(1, 20000, client, "b840fc02d524", "*")}, nil},
 		"no entries":         {[]any{"OK", []any{}, logged(-1, 5, client, "keys"), logged(1, 1<<62, client, "keys"), logged(1, 5, client)}, nil},
 	} {
-		if diff := cmp.Diff(tt.want, holdupsOf(parseSlowLog(tt.reply), known, questionCommands)); diff != "" {
+		if diff := cmp.Diff(tt.want, holdupsOf(parseSlowLog(asReply(tt.reply)), known, questionCommands)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
@@ -161,7 +174,7 @@ func TestNoArgumentLeavesTheSlowLog(t *testing.T) {
 	}
 	named := map[string]bool{}
 	for range 2000 {
-		for _, h := range holdupsOf(parseSlowLog([]any{some(), logged(2, 9, "secret", some()...), logged(1, 5, "", some()...)}), known, nil) {
+		for _, h := range holdupsOf(parseSlowLog(asReply([]any{some(), logged(2, 9, "secret", some()...), logged(1, 5, "", some()...)})), known, nil) {
 			named[h.Command] = true
 		}
 	}

@@ -3,14 +3,11 @@ package redis
 import (
 	"cmp"
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/redis/go-redis/v9"
-
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 // entryID orders the entries of a stream. The zero value precedes all.
@@ -37,8 +34,8 @@ type streamEnd struct {
 	last  entryID
 }
 
-func endOf(info *redis.XInfoStream) streamEnd {
-	return streamEnd{added: info.EntriesAdded, last: parseID(info.LastGeneratedID)}
+func endOf(info streamInfo) streamEnd {
+	return streamEnd{added: info.added, last: parseID(info.lastID)}
 }
 
 // fact returns e as an element of Facts.Ends, which only this driver reads.
@@ -52,15 +49,22 @@ func endInFact(fact []int64) streamEnd {
 	return streamEnd{added: fact[0], last: entryID{uint64(fact[1]), uint64(fact[2])}}
 }
 
+// An entry is an array of its ID, and of its fields with their values.
+func idOf(entry resp.Reply) string           { return entry.At(0).Text }
+func fieldsOf(entry resp.Reply) []resp.Reply { return entry.At(1).Items }
+
 // appendMessage appends the message of an entry. An entry without payloadField is somebody else's. Its fields and values then
 // follow a stamp of no trial, so that it counts as foreign.
-func appendMessage(b []byte, entry redis.XMessage) []byte {
-	if payload, has := entry.Values[payloadField].(string); has {
-		return append(b, payload...)
+func appendMessage(b []byte, entry resp.Reply) []byte {
+	fields := fieldsOf(entry)
+	for i := 1; i < len(fields); i += 2 {
+		if fields[i-1].Text == payloadField {
+			return append(b, fields[i].Text...)
+		}
 	}
 	b = append(b, driver.Misaddressed()...)
-	for _, field := range slices.Sorted(maps.Keys(entry.Values)) {
-		b = fmt.Appendf(b, " %s=%s", field, entry.Values[field])
+	for i := 1; i < len(fields); i += 2 {
+		b = fmt.Appendf(b, " %s=%s", fields[i-1].Text, fields[i].Text)
 	}
 	return b
 }

@@ -6,17 +6,16 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/redis/go-redis/v9"
-
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/disk"
 	"felix/latencydemo/systems/internal/socket"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 // Inspect asks how the server keeps its keys, and where each stream ends.
 func (streams) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Facts, error) {
-	facts := driver.Facts{Client: socket.ClientName("github.com/redis/go-redis/v9", "subscribers")}
-	err := inDatabase(ctx, s, func(c *redis.Client) error {
+	facts := driver.Facts{Client: socket.OwnClient}
+	err := inDatabase(ctx, s, func(c *resp.Client) error {
 		facts.Server, _ = serverVersion(ctx, c)
 		facts.CutsOff = tlsDefect(facts.Server, s.TLS != nil)
 		facts.Set, facts.FreeBytes = storageFacts(ctx, c, t), askFreeBytes(ctx, c, t, s)
@@ -27,14 +26,13 @@ func (streams) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (
 		if access != "" {
 			facts.Set[factAccess], facts.Set[factOthersTrim] = access, ""
 		}
-		if id := c.InfoMap(ctx, "server").Item("Server", "run_id"); id != "" {
-			facts.Place.Store = fmt.Sprint(id, " ", c.Options().DB, " ", s.Streams[0])
+		if server, _ := askInfo(ctx, c, "server"); server["run_id"] != "" {
+			database, _ := databaseOf(s) // c has selected it
+			facts.Place.Store = fmt.Sprint(server["run_id"], " ", database, " ", s.Streams[0])
 		}
 		for _, key := range s.Streams {
-			info, err := c.XInfoStream(ctx, key).Result()
-			if access != "" && isNoKey(err) || access == writeOnly && isNoPerm(err) {
-				info = &redis.XInfoStream{}
-			} else if err != nil {
+			info, err := askStream(ctx, c, key)
+			if asIfEmpty := access != "" && isNoKey(err) || access == writeOnly && isNoPerm(err); err != nil && !asIfEmpty {
 				return keyError("look up", key, err)
 			}
 			facts.Ends = append(facts.Ends, endOf(info).fact())
@@ -51,16 +49,16 @@ func (streams) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (
 
 // storageFacts returns what the server tells of its file and its memory. Hosted servers often refuse CONFIG. INFO then tells all
 // but when the file is synced.
-func storageFacts(ctx context.Context, c *redis.Client, t *driver.Trial) map[string]string {
-	info := c.InfoMap(ctx)
-	config := func(name string) string { return c.ConfigGet(ctx, name).Val()[name] }
+func storageFacts(ctx context.Context, c *resp.Client, t *driver.Trial) map[string]string {
+	info, _ := askInfo(ctx, c) // which is empty after an error
+	config := func(name string) string { return configValue(ctx, c, name) }
 	set := map[string]string{
-		setAppendOnly: cmp.Or(config(setAppendOnly), map[string]string{"0": "no", "1": "yes"}[info.Item("Persistence", "aof_enabled")]),
-		setMaxMemory:  cmp.Or(config(setMaxMemory), info.Item("Memory", "maxmemory")),
-		setEviction:   cmp.Or(config(setEviction), info.Item("Memory", "maxmemory_policy")),
+		setAppendOnly: cmp.Or(config(setAppendOnly), map[string]string{"0": "no", "1": "yes"}[info["aof_enabled"]]),
+		setMaxMemory:  cmp.Or(config(setMaxMemory), info["maxmemory"]),
+		setEviction:   cmp.Or(config(setEviction), info["maxmemory_policy"]),
 
 		setAppendFsync: config(setAppendFsync),
-		factReplicas:   info.Item("Replication", "connected_slaves"),
+		factReplicas:   info["connected_slaves"],
 	}
 	if set[setAppendOnly] == "yes" {
 		set[factNoSyncOnRewrite] = config(factNoSyncOnRewrite)

@@ -7,10 +7,9 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/redis/go-redis/v9"
-
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 // What TYPE answers.
@@ -41,22 +40,22 @@ func databaseOf(s *driver.Server) (int, error) {
 }
 
 // dialDatabase is dial for a client that uses keys.
-func dialDatabase(ctx context.Context, s *driver.Server, edits ...func(*redis.Options)) (*redis.Client, error) {
+func dialDatabase(ctx context.Context, s *driver.Server) (*resp.Client, error) {
 	database, err := databaseOf(s)
 	if err != nil {
 		return nil, err
 	}
-	return dial(ctx, s, append(edits, func(o *redis.Options) { o.DB = database })...)
+	c := newClient(s, database)
+	return c, c.Connect(ctx)
 }
 
 // inDatabase calls ask with a client of its own.
-func inDatabase(ctx context.Context, s *driver.Server, ask func(*redis.Client) error) error {
+func inDatabase(ctx context.Context, s *driver.Server, ask func(*resp.Client) error) error {
 	c, err := dialDatabase(ctx, s)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	defer context.AfterFunc(ctx, func() { _ = c.Close() })() // which alone ends a wait for a reply
 	if err = ask(c); err != nil {
 		return cmp.Or(ctx.Err(), err)
 	}
@@ -65,7 +64,7 @@ func inDatabase(ctx context.Context, s *driver.Server, ask func(*redis.Client) e
 
 // isRefusal reports whether err is a reply of the server, which has then done nothing.
 func isRefusal(err error) bool {
-	_, replied := errors.AsType[redis.Error](err)
+	_, replied := errors.AsType[resp.Error](err)
 	return replied
 }
 
@@ -100,7 +99,7 @@ func (d streams) Prepare(
 	}
 	lasting, cancel := clients.UntilAnswered(ctx)
 	defer cancel()
-	err = inDatabase(lasting, s, func(c *redis.Client) error {
+	err = inDatabase(lasting, s, func(c *resp.Client) error {
 		if _, clustered := serverVersion(lasting, c); clustered {
 			return &driver.HintError{
 				Err:  errors.New("the server is a node of a Redis Cluster, and the clients do not follow keys to other nodes"),
@@ -122,17 +121,15 @@ func (d streams) Prepare(
 		}
 		return nil
 	})
-	if isRefusal(err) && s.Path != "" && !errors.Is(err, driver.ErrLogin) && !errors.As(err, new(*driver.HintError)) {
-		err = &driver.HintError{Err: fmt.Errorf("select the database: %w", err), Hint: "leave the path of the URL out, as a cluster requires"}
-	}
 	return keys, func(ctx context.Context) error { return d.Remove(ctx, t, s) }, err
 }
 
 // prepareStream creates a stream, unless the user has one of that name, or has only limited access to it.
-func prepareStream(ctx context.Context, c *redis.Client, t *driver.Trial, s *driver.Server, o streamsOptions, key string, limited bool) error {
-	switch kind, err := c.Type(ctx, key).Result(); {
-	case err != nil:
-		return keyError("look up", key, err)
+func prepareStream(ctx context.Context, c *resp.Client, t *driver.Trial, s *driver.Server, o streamsOptions, key string, limited bool) error {
+	reply := c.Do(ctx, "TYPE", key)
+	switch kind := reply.Text; {
+	case reply.Err != nil:
+		return keyError("look up", key, reply.Err)
 	case o.maxLen > 0 && (kind == typeStream || t.InUse && t.End == driver.NearEnd):
 		return &driver.HintError{
 			Err:  fmt.Errorf("%s=%d would delete the entries of your stream %s", setMaxLen, o.maxLen, key),
@@ -149,14 +146,14 @@ func prepareStream(ctx context.Context, c *redis.Client, t *driver.Trial, s *dri
 	created := s.NewObject(t, kindStream, key)
 	created.Identity = ownerGroup(s)
 	s.Own().Add(created)
-	if err := c.XGroupCreateMkStream(ctx, key, ownerGroup(s), "$").Err(); err != nil {
+	if err := c.Do(ctx, "XGROUP", "CREATE", key, ownerGroup(s), "$", "MKSTREAM").Err; err != nil {
 		if isRefusal(err) {
 			s.Own().Drop(created)
 		}
 		return keyError("create", key, err)
 	}
 	if o.kept > 0 { // this removes nothing, but shows that the trimmer will be able to
-		if err := c.XTrimMinIDApprox(ctx, key, entryID{}.String(), 1).Err(); err != nil {
+		if _, err := trimBelow(ctx, c, key, entryID{}.String(), 1); err != nil {
 			return keyError("trim", key, err)
 		}
 	}

@@ -59,11 +59,11 @@ func TestUsersStreamIsNeverTrimmed(t *testing.T) {
 	s := startRedis(t, "maxmemory 64mb")
 	admin := redisAdmin(t, s)
 	addOrders(t, admin)
-	must(t, admin.XGroupDestroy(t.Context(), "orders", "billing").Err()) // which would hold the trimmer back
+	do(t, admin, "XGROUP", "DESTROY", "orders", "billing") // which would hold the trimmer back
 	r := runStreams(t, s, workload.Case{Payload: 60_000, NoSubscribers: true}, systemtest.WithStream("orders"), sized(400))
 	trialtest.MustBeComplete(t, r)
-	if info := admin.XInfoStream(t.Context(), "orders").Val(); info.Length != info.EntriesAdded || info.Length < 400 {
-		t.Errorf("the stream has %d of %d entries", info.Length, info.EntriesAdded)
+	if info := do(t, admin, "XINFO", "STREAM", "orders"); info.Count("length") != info.Count("entries-added") || info.Count("length") < 400 {
+		t.Errorf("the stream has %d of %d entries", info.Count("length"), info.Count("entries-added"))
 	}
 }
 

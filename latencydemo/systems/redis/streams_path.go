@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net"
 	"slices"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 // Without subscribers, or at an end of a path, the user may have only the right to write the key, or to read the far one. A group
@@ -24,12 +24,12 @@ const (
 )
 
 // limitedAccess returns the value of factAccess for the streams, or "". Its commands change nothing.
-func limitedAccess(ctx context.Context, c *redis.Client, t *driver.Trial, s *driver.Server) string {
+func limitedAccess(ctx context.Context, c *resp.Client, t *driver.Trial, s *driver.Server) string {
 	for _, key := range s.Streams {
 		switch {
-		case !t.Subscribes() && isNoPerm(c.XInfoStream(ctx, key).Err()):
+		case !t.Subscribes() && isNoPerm(c.Do(ctx, "XINFO", "STREAM", key).Err):
 			return writeOnly
-		case t.End == driver.FarEnd && isNoPerm(c.XGroupDestroy(ctx, key, ownerGroup(s)+"-none").Err()):
+		case t.End == driver.FarEnd && isNoPerm(c.Do(ctx, "XGROUP", "DESTROY", key, ownerGroup(s)+"-none").Err):
 			return readOnly
 		}
 	}
@@ -49,32 +49,27 @@ func checkLimitedAccess(t *driver.Trial, access, key string) error {
 
 // subscribeAlone makes c read without a group, from the present end of its stream.
 func (c *consumer) subscribeAlone(ctx context.Context) error {
-	info, err := c.client.XInfoStream(ctx, c.key).Result()
+	info, err := askStream(ctx, c.client, c.key)
 	switch {
 	case isNoKey(err): // the middle will create it
 		c.after = entryID{}.String()
 	case err != nil:
 		return keyError("look up", c.key, err)
 	default:
-		c.after = info.LastGeneratedID
+		c.after = info.lastID
 	}
 	return nil
 }
 
 // readAlone is read without a group. Only c knows how far it has come, so after a fault it connects again by itself.
-func (c *consumer) readAlone(ctx context.Context) ([]redis.XMessage, error) {
-	read, err := c.client.XRead(ctx, &redis.XReadArgs{Streams: []string{c.key, c.after}, Count: c.all.prefetch, Block: c.all.block()}).Result()
-	switch {
-	case errors.Is(err, redis.Nil):
-		return nil, nil
-	case err != nil && c.all.reconnects() && !errors.Is(err, redis.ErrClosed):
+func (c *consumer) readAlone(ctx context.Context) ([]resp.Reply, error) {
+	read := c.client.Do(ctx, c.readCommand(c.after, "XREAD")...)
+	if read.Err != nil && c.all.reconnects() && !errors.Is(read.Err, net.ErrClosed) {
 		const pause = 20 * time.Millisecond
 		time.Sleep(pause)
 		return nil, nil
-	case err != nil || len(read) == 0:
-		return nil, err
 	}
-	return read[0].Messages, nil
+	return entriesIn(read), read.Err
 }
 
 // reconnects reports whether a consumer that has lost its connection must now connect again by itself.
@@ -85,8 +80,8 @@ func (all *consumers) reconnects() bool {
 // Owed implements driver.Debtor. A group is owed its pending entries, and those that it has not read.
 func (streams) Owed(ctx context.Context, t *driver.Trial, s *driver.Server, stream int) (debt driver.Debt, err error) {
 	key, before := s.Streams[stream], endInFact(t.Facts.Ends[stream])
-	err = inDatabase(ctx, s, func(c *redis.Client) error {
-		info, err := c.XInfoStream(ctx, key).Result()
+	err = inDatabase(ctx, s, func(c *resp.Client) error {
+		info, err := askStream(ctx, c, key)
 		if err != nil {
 			return err
 		}
@@ -94,23 +89,23 @@ func (streams) Owed(ctx context.Context, t *driver.Trial, s *driver.Server, stre
 		end := endOf(info)
 		done := []entryID{end.last} // up to which each group needs nothing
 		for _, g := range groups {
-			read := parseID(g.LastDeliveredID)
+			read := g.delivered
 			if read.compare(before.last) <= 0 {
 				continue
 			}
 			if read.compare(end.last) < 0 {
-				debt.Messages, done = debt.Messages+info.Length, append(done, read) // not every server tells the lag
+				debt.Messages, done = debt.Messages+info.length, append(done, read) // not every server tells the lag
 			}
-			pending, err := c.XPending(ctx, key, g.Name).Result()
+			pending, oldest, err := pendingIn(c.Do(ctx, "XPENDING", key, g.name))
 			if err != nil {
 				return err
 			}
-			if pending.Count > 0 {
-				debt.Messages, done = debt.Messages+pending.Count, append(done, parseID(pending.Lower).previous())
+			if pending > 0 {
+				debt.Messages, done = debt.Messages+pending, append(done, oldest.previous())
 			}
 		}
 		from := slices.MaxFunc([]entryID{before.last, slices.MinFunc(done, entryID.compare)}, entryID.compare)
-		debt.From = streamEnd{added: end.added - info.Length, last: from}.fact() // what has been trimmed is not owed
+		debt.From = streamEnd{added: end.added - info.length, last: from}.fact() // what has been trimmed is not owed
 		return err
 	})
 	return debt, err

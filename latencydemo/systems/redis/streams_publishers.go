@@ -9,7 +9,7 @@ import (
 	"felix/latencydemo/systems/internal/socket"
 )
 
-// Publishers uses the connections of pubSub. A pipeline of go-redis sends nothing until the one before is answered, so at a
+// Publishers uses the connections of pubSub. A resp.Client sends nothing until its last command is answered, so at a
 // fixed rate a message would wait for up to a round trip, and that would pass for the server's latency.
 func (streams) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Publishers, error) {
 	o, err := parseStreamsOptions(t)

@@ -6,10 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/redis/go-redis/v9"
-
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 // ReadsExactly implements driver.ExactReader.
@@ -21,7 +20,7 @@ func (streams) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server, 
 	if err != nil {
 		return err
 	}
-	err = inDatabase(ctx, s, func(c *redis.Client) error {
+	err = inDatabase(ctx, s, func(c *resp.Client) error {
 		f := finalRead{Reading: r, streamsOptions: o, client: c, key: s.Streams[r.Stream], from: endInFact(r.From)}
 		if err := f.run(ctx); err != nil && !isNoKey(err) {
 			return err
@@ -41,21 +40,21 @@ func (streams) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server, 
 type finalRead struct {
 	driver.Reading
 	streamsOptions
-	client *redis.Client
+	client *resp.Client
 	key    string
 	from   streamEnd // before the trial
 }
 
 func (f *finalRead) run(ctx context.Context) error {
-	info, err := f.client.XInfoStream(ctx, f.key).Result()
+	info, err := askStream(ctx, f.client, f.key)
 	if err != nil {
 		return err
 	}
 	end := endOf(info)
-	position := max(f.from.added, end.added-info.Length)
+	position := max(f.from.added, end.added-info.length)
 	var payload []byte
 	for last := f.from.last; last.compare(end.last) < 0; {
-		entries, err := f.client.XRangeN(ctx, f.key, "("+last.String(), end.last.String(), f.prefetch).Result()
+		entries, err := askRange(ctx, f.client, f.key, "("+last.String(), end.last.String(), f.prefetch)
 		if err != nil {
 			return err
 		}
@@ -67,25 +66,25 @@ func (f *finalRead) run(ctx context.Context) error {
 			clients.FoundInLog(f.Reading, 0, position, payload)
 			position++
 		}
-		last = parseID(entries[len(entries)-1].ID)
+		last = parseID(idOf(entries[len(entries)-1]))
 	}
-	if info, err = f.client.XInfoStream(ctx, f.key).Result(); err != nil { // again, since others may trim during the read
+	if info, err = askStream(ctx, f.client, f.key); err != nil { // again, since others may trim during the read
 		return err
 	}
 	return f.reportTrim(info)
 }
 
 // reportTrim tells how much of the stream is gone.
-func (f *finalRead) reportTrim(info *redis.XInfoStream) error {
+func (f *finalRead) reportTrim(info streamInfo) error {
 	limit := cmp.Or(f.maxLen, f.kept)
-	full := limit > 0 && info.Length >= limit // neither way of trimming goes below its limit
+	full := limit > 0 && info.length >= limit // neither way of trimming goes below its limit
 	switch {
-	case parseID(info.MaxDeletedEntryID).compare(f.from.last) > 0:
+	case parseID(info.maxDeletedID).compare(f.from.last) > 0:
 		return fmt.Errorf("%w: a client has deleted entries of stream %s with XDEL", driver.ErrUnknown, f.key)
-	case info.EntriesAdded < info.Length && (full || f.from.last != entryID{}):
+	case info.added < info.length && (full || f.from.last != entryID{}):
 		return fmt.Errorf("%w: before Redis 7, a server does not count what was trimmed from stream %s", driver.ErrUnknown, f.key)
 	}
-	trim := driver.Trim{From: f.from.added, Start: info.EntriesAdded - info.Length, End: info.EntriesAdded, Full: full}
+	trim := driver.Trim{From: f.from.added, Start: info.added - info.length, End: info.added, Full: full}
 	return clients.ReportTrim(f.Reading, "stream "+f.key, trim)
 }
 
@@ -93,15 +92,15 @@ func (f *finalRead) reportTrim(info *redis.XInfoStream) error {
 // to is not lost.
 func (f *finalRead) checkNotEvicted(ctx context.Context, t *driver.Trial, s *driver.Server) error {
 	evicted := fmt.Errorf("%w: stream %s has been deleted, which its %s may have told the server to do", driver.ErrUnknown, f.key, setEviction)
-	info, err := f.client.XInfoStream(ctx, f.key).Result()
-	if isNoKey(err) || err == nil && info.EntriesAdded < f.from.added {
+	info, err := askStream(ctx, f.client, f.key)
+	if isNoKey(err) || err == nil && info.added < f.from.added {
 		return evicted
 	}
 	if err != nil || t.Assumed(factOthersTrim) { // a stream of the user's has no owner
 		return err
 	}
-	groups, err := f.client.XInfoGroups(ctx, f.key).Result()
-	if err == nil && !slices.ContainsFunc(groups, func(g redis.XInfoGroup) bool { return g.Name == ownerGroup(s) }) {
+	groups, err := askGroups(ctx, f.client, f.key)
+	if err == nil && !slices.ContainsFunc(groups, func(g groupInfo) bool { return g.name == ownerGroup(s) }) {
 		return evicted
 	}
 	return err

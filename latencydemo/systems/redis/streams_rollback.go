@@ -18,17 +18,17 @@ func (c *consumer) ResumeAfter(ended driver.Subscription) {
 // those first. An error is left to the next read, or means that the user may not ask.
 func (c *consumer) checkRollback(ctx context.Context) {
 	delivered := parseID(c.after)
-	entries, err := c.client.XRevRangeN(ctx, c.key, c.after, "-", 1).Result()
-	if err != nil || len(entries) == 0 || parseID(entries[0].ID) == delivered {
+	entries := c.client.Do(ctx, "XREVRANGE", c.key, c.after, "-", "COUNT", "1").Items
+	if len(entries) == 0 || parseID(idOf(entries[0])) == delivered {
 		return
 	}
-	info, err := c.client.XInfoStream(ctx, c.key).Result()
+	info, err := askStream(ctx, c.client, c.key)
 	if err != nil {
 		return
 	}
-	mayBeDeleted := parseID(info.MaxDeletedEntryID).compare(delivered) >= 0 || info.MaxDeletedEntryID == "" && c.all.server.StreamsNamed
+	mayBeDeleted := parseID(info.maxDeletedID).compare(delivered) >= 0 || info.maxDeletedID == "" && c.all.server.StreamsNamed
 	if !mayBeDeleted {
-		ms := max(1, delivered.ms-parseID(entries[0].ID).ms)
+		ms := max(1, delivered.ms-parseID(idOf(entries[0])).ms)
 		c.all.server.NoteRollback(driver.Rollback{Log: "stream " + c.key, Span: time.Duration(ms) * time.Millisecond})
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/redis/go-redis/v9"
 
 	"felix/internal/testkit/racetest"
 	"felix/internal/testkit/servertest"
@@ -16,10 +15,10 @@ import (
 func TestReaderWithoutAGroupResumesAtItsLatestEntry(t *testing.T) {
 	racetest.Heavy(t)
 	addr := servertest.Start(t, "redis", servertest.Options{NoTLS: true, NoLogin: true}).Addr
-	writer := redis.NewClient(&redis.Options{Addr: addr})
+	writer := newClient(&driver.Server{Addr: addr}, 0)
 	defer writer.Close()
 	add := func(payload string) {
-		if err := writer.XAdd(t.Context(), &redis.XAddArgs{Stream: "out", Values: []string{payloadField, payload}}).Err(); err != nil {
+		if err := writer.Do(t.Context(), "XADD", "out", "*", payloadField, payload).Err; err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,11 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
 	"felix/latencydemo/systems/internal/socket"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 // Subscribers only checks that the server takes the client. Each subscription opens a connection of its own.
@@ -43,7 +43,7 @@ type consumers struct {
 // Subscribe joins a group that gets the entries added from now on. After a fault it goes on where the consumer has ended, or, if the
 // server has lost the group, with what is left of the trial's entries.
 func (all *consumers) Subscribe(ctx context.Context, stream, i int) (driver.Subscription, error) {
-	client, err := dialDatabase(ctx, all.server, all.asConsumer)
+	client, err := all.dial(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +66,7 @@ func (all *consumers) Subscribe(ctx context.Context, stream, i int) (driver.Subs
 		start, c.recheckUntil = all.firstEnd(stream).last.String(), time.Now().Add(2*all.block())
 	}
 	asked := time.Now()
-	if err := client.XGroupCreateMkStream(ctx, c.key, c.group, start).Err(); err != nil && !hasCode(err, "BUSYGROUP") {
+	if err := client.Do(ctx, "XGROUP", "CREATE", c.key, c.group, start, "MKSTREAM").Err; err != nil && !hasCode(err, "BUSYGROUP") {
 		return nil, keyError("create a group of", c.key, err)
 	}
 	all.server.NoteRoundTrip(time.Since(asked))
@@ -84,15 +84,21 @@ func (all *consumers) firstEnd(stream int) streamEnd {
 // block is how long a read waits for entries. Its empty reply takes the place of the answer to a ping.
 func (all *consumers) block() time.Duration { return all.ping.After / 4 }
 
-// asConsumer makes a client give up a silent server after ping_timeout, and keeps go-redis from connecting again.
-func (all *consumers) asConsumer(o *redis.Options) {
-	dial := o.Dialer
-	var dialled atomic.Bool
-	o.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
-		if dialled.Swap(true) && !all.reconnects() {
+// dial connects a client that gives up a silent server after ping_timeout, and connects again only if it must.
+func (all *consumers) dial(ctx context.Context) (*resp.Client, error) {
+	database, err := databaseOf(all.server)
+	if err != nil {
+		return nil, err
+	}
+	c := newClient(all.server, database)
+	dial, dialled := c.Dial, false
+	c.ReadTimeout = 0
+	c.Dial = func(ctx context.Context) (net.Conn, error) {
+		if dialled && !all.reconnects() {
 			return nil, errors.New("the connection has ended")
 		}
-		conn, err := dial(ctx, network, addr)
+		dialled = true
+		conn, err := dial(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -101,14 +107,13 @@ func (all *consumers) asConsumer(o *redis.Options) {
 		}
 		return all.server.WatchConn(conn, all.ping, nil), nil
 	}
-	const never = -1
-	o.ReadTimeout, o.ConnMaxIdleTime = never, never
+	return c, c.Connect(ctx)
 }
 
 // consumer implements driver.PausingSubscription, driver.RedeliveringSubscription and driver.ResumingSubscription.
 type consumer struct {
 	all              *consumers
-	client           *redis.Client
+	client           *resp.Client
 	key, group, name string
 	paused           atomic.Pointer[<-chan struct{}] // closed when the pause is over
 	inUse            sync.Mutex                      // held while a command has the one connection of client
@@ -126,7 +131,7 @@ type consumer struct {
 }
 
 // Close ends the connection, and with it a read that waits.
-func (c *consumer) Close() { _ = c.client.Close() } // it fails only the second time
+func (c *consumer) Close() { c.client.Close() }
 
 func (c *consumer) Dropped() uint64   { return 0 } // the server does not tell what it has trimmed unread; the final read does
 func (c *consumer) Redelivered() bool { return c.redelivered }
@@ -176,7 +181,7 @@ func (all *consumers) evictionNote() string {
 }
 
 // next returns the entries that are due, which may be none.
-func (c *consumer) next(ctx context.Context) ([]redis.XMessage, error) {
+func (c *consumer) next(ctx context.Context) ([]resp.Reply, error) {
 	const pendingEntries, newEntries = "0", ">"
 	if pause := c.paused.Swap(nil); pause != nil {
 		if err := awaitEnd(ctx, *pause); err != nil {
@@ -205,32 +210,36 @@ func (c *consumer) next(ctx context.Context) ([]redis.XMessage, error) {
 }
 
 // read acknowledges what has been delivered, and reads on, in one round trip.
-func (c *consumer) read(ctx context.Context, from string) ([]redis.XMessage, error) {
-	pipe := c.client.Pipeline()
+func (c *consumer) read(ctx context.Context, from string) ([]resp.Reply, error) {
+	var commands [][]string
 	if len(c.unacked) > 0 {
-		pipe.XAck(ctx, c.key, c.group, c.unacked...)
+		commands = append(commands, append([]string{"XACK", c.key, c.group}, c.unacked...))
 	}
-	read := pipe.XReadGroup(ctx, &redis.XReadGroupArgs{
-		Group: c.group, Consumer: c.name, Streams: []string{c.key, from}, Count: c.all.prefetch, Block: c.all.block(),
-	})
-	if _, err := pipe.Exec(ctx); err != nil && !errors.Is(err, redis.Nil) {
+	replies := c.client.Pipeline(ctx, append(commands, c.readCommand(from, "XREADGROUP", "GROUP", c.group, c.name))...)
+	read := replies[len(replies)-1]
+	if err := cmp.Or(replies[0].Err, read.Err); err != nil {
 		return nil, err
 	}
 	c.unacked = c.unacked[:0]
-	if len(read.Val()) == 0 {
-		return nil, nil
-	}
-	return read.Val()[0].Messages, nil
+	return entriesIn(read), nil
 }
 
+// readCommand completes the first words of an XREAD or XREADGROUP.
+func (c *consumer) readCommand(from string, words ...string) []string {
+	return append(words, "COUNT", decimal(c.all.prefetch), "BLOCK", decimal(c.all.block().Milliseconds()), "STREAMS", c.key, from)
+}
+
+// entriesIn returns the entries in the reply to a readCommand.
+func entriesIn(read resp.Reply) []resp.Reply { return read.At(0).At(1).Items }
+
 // take fills payloads with the messages of the entries.
-func (c *consumer) take(entries []redis.XMessage) {
+func (c *consumer) take(entries []resp.Reply) {
 	c.buffer, c.payloads = c.buffer[:0], c.payloads[:0]
 	for _, entry := range entries {
-		if c.after = entry.ID; !c.all.alone {
-			c.unacked = append(c.unacked, entry.ID)
+		if c.after = idOf(entry); !c.all.alone {
+			c.unacked = append(c.unacked, c.after)
 		}
-		if start := len(c.buffer); entry.Values != nil { // or it was trimmed while it was pending
+		if start := len(c.buffer); fieldsOf(entry) != nil { // or it was trimmed while it was pending
 			c.buffer = appendMessage(c.buffer, entry)
 			c.payloads = append(c.payloads, c.buffer[start:])
 		}

@@ -4,13 +4,12 @@ import (
 	"context"
 	"math"
 
-	"github.com/redis/go-redis/v9"
-
 	"felix/internal/machine/remains"
 	"felix/internal/plan/workload"
 	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 // entryBytes returns about how much memory an entry takes. Small entries share blocks of 4 KiB. A large one has a block of its own,
@@ -55,7 +54,7 @@ func (streams) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 		v := &survey{questioner: questioner{server: node, dial: dialDatabase}, load: load, payload: entryBytes(&t.Case), fileBytes: fileBytes}
 		v.buffered, v.sizeRatio = bufferLoad(&t.Case, o), sizeRatio(&t.Case)
 		listeners := keyListeners(t, node)
-		_ = v.asking(ctx, func(c *redis.Client) error { // after an error they stay unknown
+		_ = v.asking(ctx, func(c *resp.Client) error { // after an error they stay unknown
 			v.learnConfig(ctx, c)
 			if conf, _ := v.config.Get(); conf.announcesEntries() {
 				listeners.count = driver.Unknown[int64]("Redis does not tell who subscribes to keyspace notifications")
@@ -65,7 +64,7 @@ func (streams) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 		})
 		conf, _ := v.config.Get()
 		ofReaders, _ := limitIn(conf[limitKey], "normal")
-		v.more = func(ctx context.Context, c *redis.Client, look *driver.Look) error {
+		v.more = func(ctx context.Context, c *resp.Client, look *driver.Look) error {
 			if ofReaders.lowest() > 0 && len(users) > 0 {
 				look.DoubtUnless("the server cuts off a reader of "+users[0]+" that asks for many entries at once",
 					limitKey+" limits normal clients, and only they know their COUNT", clients.WayOut(t))
@@ -129,7 +128,7 @@ func roomsOfStreams(ctx context.Context, t *driver.Trial, s *driver.Server, keys
 	}
 	const yes = 1
 	anyRun := &driver.Server{IsOwnPayload: func(payload []byte) bool { return clients.FromBench(s, payload) }}
-	err = inDatabase(ctx, s, func(c *redis.Client) (err error) {
+	err = inDatabase(ctx, s, func(c *resp.Client) (err error) {
 		for _, key := range keys {
 			told := s.BeforeClients("others in "+key, func() driver.Told[int64] {
 				ctx, cancel := context.WithTimeout(ctx, clients.TimeToRead)
@@ -139,7 +138,7 @@ func roomsOfStreams(ctx context.Context, t *driver.Trial, s *driver.Server, keys
 				case others:
 					return driver.Known[int64](yes)
 				case isNoPerm(err):
-					if err = nil; c.Type(ctx, key).Val() != typeNone {
+					if err = nil; c.Do(ctx, "TYPE", key).Text != typeNone {
 						return driver.Unknown[int64]("the user may not call XRANGE")
 					}
 				case err != nil && ctx.Err() != nil:

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/redis/go-redis/v9"
 
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
@@ -19,6 +18,7 @@ import (
 	"felix/latencydemo/internal/trial/target"
 	"felix/latencydemo/internal/trial/trialtest"
 	"felix/latencydemo/systems/internal/systemtest"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 var redisStreams, _ = workload.ParseSystem("redis-streams") // the name is valid
@@ -52,9 +52,20 @@ func must(t *testing.T, err error) {
 }
 
 // addOrders gives the user a stream with an entry that an earlier run has left, and a group that has not read it.
-func addOrders(t *testing.T, admin *redis.Client) {
-	must(t, admin.XAdd(t.Context(), &redis.XAddArgs{Stream: "orders", Values: []any{"payload", measure.Marker(0)}}).Err())
-	must(t, admin.XGroupCreate(t.Context(), "orders", "billing", "0").Err())
+func addOrders(t *testing.T, admin *resp.Client) {
+	do(t, admin, "XADD", "orders", "*", "payload", string(measure.Marker(0)))
+	do(t, admin, "XGROUP", "CREATE", "orders", "billing", "0")
+}
+
+// ordersAndKeys lists the keys of a server, and of its stream orders the groups and the first entries.
+func ordersAndKeys(t *testing.T, admin *resp.Client, entries int) (all []string) {
+	for _, key := range do(t, admin, "KEYS", "*").Items {
+		all = append(all, key.Text)
+	}
+	for _, g := range do(t, admin, "XINFO", "GROUPS", "orders").Items {
+		all = append(all, fmt.Sprint(g.Field("name").Text, " at ", g.Field("last-delivered-id").Text, " with ", g.Count("pending")))
+	}
+	return append(all, fmt.Sprint(do(t, admin, "XRANGE", "orders", "-", "+", "COUNT", fmt.Sprint(entries))))
 }
 
 // settingsOf reads "NAME=VALUE NAME=VALUE".
@@ -150,7 +161,7 @@ func TestStreamsRefuseServers(t *testing.T) {
 		s := startRedis(t, tt.conf+"\nuser bench on >pw ~* +@all "+tt.rules)
 		if tt.stream != "" {
 			addOrders(t, redisAdmin(t, s))
-			must(t, redisAdmin(t, s).Set(t.Context(), "price", "1", 0).Err())
+			do(t, redisAdmin(t, s), "SET", "price", "1")
 		}
 		_, err := tryStreams(t, s, workload.Case{SystemSet: settingsOf(tt.set)}, asBench, func(spec *runplan.Spec) {
 			if spec.External.Path = tt.path; tt.stream != "" {
@@ -166,8 +177,8 @@ func TestStreamsCountsAgreeWithXINFO(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
 	s := startRedis(t, "user bench on >pw ~* +@all -xgroup|destroy")
-	admin := redis.NewClient(&redis.Options{Addr: s.Addr, DB: 3})
-	defer admin.Close()
+	admin := redisAdmin(t, s)
+	do(t, admin, "SELECT", "3")
 	addOrders(t, admin)
 	c := workload.Case{Fanout: 2, GroupSize: 3, Publishers: 2, Batch: 8}
 	r := runStreams(t, s, c, asBench, systemtest.WithStream("orders"), func(spec *runplan.Spec) {
@@ -186,13 +197,10 @@ func TestStreamsCountsAgreeWithXINFO(t *testing.T) {
 	for _, sub := range r.Subscribers {
 		want.Groups = append(want.Groups, group{Read: before + sub.Delivered, Consumers: 3})
 	}
-	info, err := admin.XInfoStream(t.Context(), "orders").Result()
-	must(t, err)
-	groups, err := admin.XInfoGroups(t.Context(), "orders").Result()
-	must(t, err)
-	got := counts{Added: info.EntriesAdded, Length: info.Length}
-	for _, g := range groups {
-		got.Groups = append(got.Groups, group{g.EntriesRead, g.Lag, g.Consumers})
+	info := do(t, admin, "XINFO", "STREAM", "orders")
+	got := counts{Added: info.Count("entries-added"), Length: info.Count("length")}
+	for _, g := range do(t, admin, "XINFO", "GROUPS", "orders").Items {
+		got.Groups = append(got.Groups, group{g.Count("entries-read"), g.Count("lag"), g.Count("consumers")})
 	}
 	if diff := cmp.Diff(want, got); diff != "" || r.Counts.Published != 4000 {
 		t.Errorf("%d published; (-record +XINFO):\n%s", r.Counts.Published, diff)
@@ -208,7 +216,7 @@ func TestEntriesOfOthersAreIgnored(t *testing.T) {
 	r := runStreams(t, s, workload.Case{Rate: 500}, systemtest.WithStream("orders"), func(spec *runplan.Spec) {
 		spec.Progress = func(p runplan.Progress) {
 			if p.Phase == runplan.PhaseWarmup && !added {
-				added = admin.XAdd(t.Context(), &redis.XAddArgs{Stream: "orders", Values: []string{"a", "", "b", "2"}}).Err() == nil
+				added = admin.Do(t.Context(), "XADD", "orders", "*", "a", "", "b", "2").Err == nil
 			}
 		}
 	})
@@ -255,10 +263,6 @@ func TestStreamsLeaveNothing(t *testing.T) {
 	admin := redisAdmin(t, s)
 	addOrders(t, admin)
 	drivertest.LeavesNothing(t, "redis-streams", drivertest.Inventory{Addr: s.Addr, Existing: "orders", List: func(t *testing.T) []string {
-		objects := admin.Keys(t.Context(), "*").Val()
-		for _, g := range admin.XInfoGroups(t.Context(), "orders").Val() {
-			objects = append(objects, g.Name+" at "+g.LastDeliveredID)
-		}
-		return append(objects, fmt.Sprint(admin.XRangeN(t.Context(), "orders", "-", "+", 1).Val()))
+		return ordersAndKeys(t, admin, 1)
 	}})
 }

@@ -8,9 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 // keptEntries returns the length at which maxlen=auto keeps each stream. Up to that, a final read sees every message.
@@ -78,7 +77,7 @@ func (t *trimmer) start() (stop func()) {
 	running.Go(func() {
 		for key, ok := t.next(ctx); ok; key, ok = t.next(ctx) {
 			// Prepare has checked the rights, and the publishers report a server that has failed. The next turn tries again.
-			_ = inDatabase(ctx, t.server, func(c *redis.Client) error {
+			_ = inDatabase(ctx, t.server, func(c *resp.Client) error {
 				for ; ok; key, ok = t.next(ctx) {
 					if err := t.trim(ctx, c, key); err != nil {
 						return err
@@ -107,35 +106,39 @@ func (t *trimmer) next(ctx context.Context) (key string, ok bool) {
 // trim removes the oldest entries beyond the kept length, as far as every group has acknowledged them. The groups of others count
 // too, such as that of a program which copies the stream. It stops at the first entry of others, and on a path at the first
 // that the far end has not got past.
-func (t *trimmer) trim(ctx context.Context, c *redis.Client, key string) error {
-	groups, err := c.XInfoGroups(ctx, key).Result()
-	isOwner := func(g redis.XInfoGroup) bool { return g.Name == ownerGroup(t.server) }
+func (t *trimmer) trim(ctx context.Context, c *resp.Client, key string) error {
+	groups, err := askGroups(ctx, c, key)
+	isOwner := func(g groupInfo) bool { return g.name == ownerGroup(t.server) }
 	if err != nil || t.server.StreamsNamed && !slices.ContainsFunc(groups, isOwner) { // the stream is the user's
 		return err
 	}
-	needsNothing := func(g redis.XInfoGroup) bool {
+	needsNothing := func(g groupInfo) bool {
 		return isOwner(g) || t.unread && isOwnGroup(t.server, g)
 	}
 	groups = slices.DeleteFunc(groups, needsNothing)
-	pipe := c.Pipeline()
-	length := pipe.XLen(ctx, key)
+	commands := [][]string{{"XLEN", key}}
 	needed := []entryID{{ms: math.MaxInt64}}
-	var pending []*redis.XPendingCmd
 	for _, g := range groups {
-		needed = append(needed, parseID(g.LastDeliveredID))
-		if g.Pending > 0 {
-			pending = append(pending, pipe.XPending(ctx, key, g.Name))
+		needed = append(needed, g.delivered)
+		if g.pending > 0 {
+			commands = append(commands, []string{"XPENDING", key, g.name})
 		}
 	}
-	if _, err := pipe.Exec(ctx); err != nil || length.Val() <= t.kept {
+	replies := c.Pipeline(ctx, commands...)
+	length, err := replies[0].Int()
+	if err != nil || length <= t.kept {
 		return err
 	}
-	for _, p := range pending {
-		if p.Val().Count > 0 {
-			needed = append(needed, parseID(p.Val().Lower))
+	for _, reply := range replies[1:] {
+		pending, oldest, err := pendingIn(reply)
+		if err != nil {
+			return err
+		}
+		if pending > 0 {
+			needed = append(needed, oldest)
 		}
 	}
-	oldestNeeded, surplus := slices.MinFunc(needed, entryID.compare).String(), length.Val()-t.kept
+	oldestNeeded, surplus := slices.MinFunc(needed, entryID.compare).String(), length-t.kept
 	removable := new(atomic.Int64)
 	if t.server.Removable != nil {
 		removable = &t.server.Removable[slices.Index(t.server.Streams, key)]
@@ -151,7 +154,7 @@ func (t *trimmer) trim(ctx context.Context, c *redis.Client, key string) error {
 			return err
 		}
 	}
-	removed, err := c.XTrimMinIDApprox(ctx, key, oldestNeeded, surplus).Result()
+	removed, err := trimBelow(ctx, c, key, oldestNeeded, surplus)
 	if err != nil { // only the reply may be lost
 		removed = surplus
 	}

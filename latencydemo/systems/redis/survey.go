@@ -8,13 +8,12 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/redis/go-redis/v9"
-
 	"felix/internal/machine/procfs"
 	"felix/internal/plan/runsize"
 	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/disk"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 // memoryInfo is what INFO tells about the room in a server. Hosted servers leave some figures out.
@@ -35,9 +34,9 @@ type memoryInfo struct {
 	replicas       int64
 }
 
-// figureOf returns a number from the reply to INFO.
-func figureOf(info *redis.InfoCmd, section, name string) driver.Told[int64] {
-	n, err := strconv.ParseInt(strings.TrimPrefix(info.Item(section, name), "count="), 10, 64)
+// figure returns a number from the reply to INFO.
+func (in info) figure(name string) driver.Told[int64] {
+	n, err := strconv.ParseInt(strings.TrimPrefix(in[name], "count="), 10, 64)
 	if err != nil {
 		return driver.Unknown[int64]("INFO does not tell " + name)
 	}
@@ -61,37 +60,37 @@ func unlessRefusal(err error) error {
 	return err
 }
 
-func askMemory(ctx context.Context, c *redis.Client) (driver.Told[memoryInfo], error) {
-	info := c.InfoMap(ctx)
-	if err := info.Err(); err != nil {
+func askMemory(ctx context.Context, c *resp.Client) (driver.Told[memoryInfo], error) {
+	info, err := askInfo(ctx, c)
+	if err != nil {
 		return unanswered[memoryInfo]("INFO", err), unlessRefusal(err)
 	}
-	used := figureOf(info, "Memory", "used_memory")
+	used := info.figure("used_memory")
 	all, known := used.Get()
 	if !known {
 		return driver.Unknown[memoryInfo](used.WhyUnknown()), nil
 	}
 	m := memoryInfo{
-		used: all, all: all, limit: figureOf(info, "Memory", "maxmemory"), machine: figureOf(info, "Memory", "total_system_memory"),
-		evicts: info.Item("Memory", "maxmemory_policy") != "noeviction", evicted: figureOf(info, "Stats", "evicted_keys"),
-		ofClients: figureOf(info, "Memory", "mem_clients_normal"), evictedClients: figureOf(info, "Stats", "evicted_clients"),
+		used: all, all: all, limit: info.figure("maxmemory"), machine: info.figure("total_system_memory"),
+		evicts: info["maxmemory_policy"] != "noeviction", evicted: info.figure("evicted_keys"),
+		ofClients: info.figure("mem_clients_normal"), evictedClients: info.figure("evicted_clients"),
 	}
-	m.ofLinks, _ = figureOf(info, "Memory", "mem_cluster_links").Get() // it came together with their limit
-	m.replicas, _ = figureOf(info, "Replication", "connected_slaves").Get()
-	if exempt, told := figureOf(info, "Memory", "mem_not_counted_for_evict").Get(); told {
+	m.ofLinks, _ = info.figure("mem_cluster_links").Get() // it came together with their limit
+	m.replicas, _ = info.figure("connected_slaves").Get()
+	if exempt, told := info.figure("mem_not_counted_for_evict").Get(); told {
 		m.used -= exempt
 	}
-	if refused, occurred := figureOf(info, "Errorstats", "errorstat_OOM").Get(); occurred {
+	if refused, occurred := info.figure("errorstat_OOM").Get(); occurred {
 		m.refused = refused
 	}
-	held, toldHeld := figureOf(info, "Memory", "mem_replication_backlog").Get()
-	size, toldSize := figureOf(info, "Replication", "repl_backlog_size").Get()
-	m.backlogGrows = info.Item("Replication", "repl_backlog_active") == "1" && (!toldHeld || !toldSize || held < size)
+	held, toldHeld := info.figure("mem_replication_backlog").Get()
+	size, toldSize := info.figure("repl_backlog_size").Get()
+	m.backlogGrows = info["repl_backlog_active"] == "1" && (!toldHeld || !toldSize || held < size)
 	return driver.Known(m), nil
 }
 
 // askFreeBytes returns Facts.FreeBytes.
-func askFreeBytes(ctx context.Context, c *redis.Client, t *driver.Trial, s *driver.Server) (free int64) {
+func askFreeBytes(ctx context.Context, c *resp.Client, t *driver.Trial, s *driver.Server) (free int64) {
 	if !t.InUse {
 		return 0
 	}
@@ -138,14 +137,14 @@ type survey struct {
 	// fileBytes is what a message adds to the append-only file. It is 0 if the load is known not to reach one.
 	fileBytes float64
 	// more adds what is special to Pub/Sub or to Streams.
-	more func(context.Context, *redis.Client, *driver.Look) error
+	more func(context.Context, *resp.Client, *driver.Look) error
 
 	first  *memoryInfo
 	config driver.Told[config] // see learnConfig
 }
 
 // learnConfig must precede the first Look. After an error, the configuration stays unknown.
-func (s *survey) learnConfig(ctx context.Context, c *redis.Client) {
+func (s *survey) learnConfig(ctx context.Context, c *resp.Client) {
 	s.config, _ = askConfig(ctx, c, limitKey, clientMemoryKey, linkLimitKey, keyEventsKey)
 }
 
@@ -158,7 +157,7 @@ func (s *survey) perConn() int64 {
 }
 
 func (s *survey) Look(ctx context.Context) (look driver.Look, err error) {
-	err = s.asking(ctx, func(c *redis.Client) error {
+	err = s.asking(ctx, func(c *resp.Client) error {
 		memory, err := askMemory(ctx, c)
 		if err != nil {
 			return err

@@ -5,10 +5,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/redis/go-redis/v9"
-
 	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 // This file watches the limits at which a server ends connections that are not those of subscribers, or not only.
@@ -25,16 +24,21 @@ const factClientMemory = clientMemoryKey
 // config has parameters of a server by name. It lacks those that the server does not have.
 type config map[string]string
 
-func askConfig(ctx context.Context, c *redis.Client, names ...string) (driver.Told[config], error) {
+func askConfig(ctx context.Context, c *resp.Client, names ...string) (driver.Told[config], error) {
 	all := config{}
 	for _, name := range names { // before Redis 7, the command takes only one
-		told, err := c.ConfigGet(ctx, name).Result()
-		if err != nil {
+		told := c.Do(ctx, "CONFIG", "GET", name)
+		if err := told.Err; err != nil {
 			return unanswered[config]("CONFIG GET", err), unlessRefusal(err)
 		}
-		all[name] = told[name]
+		all[name] = told.Field(name).Text
 	}
 	return driver.Known(all), nil
+}
+
+// configValue returns a parameter, or "" if the server does not tell it.
+func configValue(ctx context.Context, c *resp.Client, name string) string {
+	return c.Do(ctx, "CONFIG", "GET", name).Field(name).Text
 }
 
 // clientMemory returns the bytes that all clients may take together, or 0 for no limit. The server never goes below 128 KiB.
@@ -57,13 +61,13 @@ func (c config) announcesEntries() bool {
 }
 
 // addClientMemory sets factClientMemory in set, so that the trial's own clients can keep well within it.
-func addClientMemory(ctx context.Context, c *redis.Client, t *driver.Trial, set map[string]string) {
+func addClientMemory(ctx context.Context, c *resp.Client, t *driver.Trial, set map[string]string) {
 	if !t.InUse {
 		return
 	}
-	told, _ := askConfig(ctx, c, clientMemoryKey) // the survey reports an error, and what is unknown
-	conf, _ := told.Get()
-	maxMemory, _ := figureOf(c.InfoMap(ctx, "memory"), "Memory", "maxmemory").Get()
+	conf := config{clientMemoryKey: configValue(ctx, c, clientMemoryKey)}
+	memory, _ := askInfo(ctx, c, "memory") // the survey reports an error, and what is unknown
+	maxMemory, _ := memory.figure("maxmemory").Get()
 	if limit := conf.clientMemory(maxMemory); limit > 0 {
 		set[factClientMemory] = strconv.FormatInt(limit, 10)
 	}
@@ -79,7 +83,7 @@ func bufferRoomOf(t *driver.Trial) int64 {
 }
 
 // addBufferRooms adds the memory of all clients, and the buffers towards other nodes.
-func (s *survey) addBufferRooms(ctx context.Context, c *redis.Client, m *memoryInfo, look *driver.Look) error {
+func (s *survey) addBufferRooms(ctx context.Context, c *resp.Client, m *memoryInfo, look *driver.Look) error {
 	conf, told := s.config.Get()
 	evicted, mayEvict := m.evictedClients.Get() // since Redis 7
 	if !told && mayEvict {
@@ -109,7 +113,7 @@ func (s *survey) addBufferRooms(ctx context.Context, c *redis.Client, m *memoryI
 }
 
 // addReplicaRoom keeps a slow replica from being cut off, after which it may have to copy all data anew.
-func (s *survey) addReplicaRoom(ctx context.Context, c *redis.Client, look *driver.Look) error {
+func (s *survey) addReplicaRoom(ctx context.Context, c *resp.Client, look *driver.Look) error {
 	const harm = "the server cuts off a slow replica"
 	conf, _ := s.config.Get()
 	limit, told := limitIn(conf[limitKey], "slave", "replica")

@@ -9,12 +9,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/redis/go-redis/v9"
-
 	"felix/internal/plan/workload"
 	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
+	"felix/latencydemo/systems/redis/resp"
 )
 
 // Survey implements driver.Surveyor. A channel stores nothing, but what waits for a subscriber counts towards the maxmemory of
@@ -26,7 +25,7 @@ func (pubSub) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (dr
 		others := &otherSubscribers{trial: t, node: node, payload: payload, hint: "name a channel with --stream to which nobody else subscribes"}
 		others.harm = "the server cuts off other subscribers of " + node.Streams[0]
 		v := &survey{questioner: questioner{server: node, dial: dial}, payload: payload, sizeRatio: sizeRatio(&t.Case), more: others.addRoom}
-		_ = v.asking(ctx, func(c *redis.Client) error { // after an error they stay unknown
+		_ = v.asking(ctx, func(c *resp.Client) error { // after an error they stay unknown
 			v.learnConfig(ctx, c)
 			others.count = node.BeforeClients("subscribers", func() driver.Told[int64] { return others.askCount(ctx, c) })
 			others.find(ctx, c, v.config)
@@ -76,7 +75,7 @@ type otherSubscribers struct {
 var nobody = driver.Known[int64](0)
 
 // find learns who they may be, and their limit, unless o.count rules them out.
-func (o *otherSubscribers) find(ctx context.Context, c *redis.Client, conf driver.Told[config]) {
+func (o *otherSubscribers) find(ctx context.Context, c *resp.Client, conf driver.Told[config]) {
 	if o.count == nobody {
 		return
 	}
@@ -100,7 +99,7 @@ func (o *otherSubscribers) find(ctx context.Context, c *redis.Client, conf drive
 
 // askCount sends a marker unless PUBSUB shows that nobody subscribes. No command lists patterns, but the reply to PUBLISH counts
 // those that match, and needs no further right. On a path, only the check of the path may send.
-func (o *otherSubscribers) askCount(ctx context.Context, c *redis.Client) driver.Told[int64] {
+func (o *otherSubscribers) askCount(ctx context.Context, c *resp.Client) driver.Told[int64] {
 	switch subscribed, err := o.maySubscribe(ctx, c); {
 	case err == nil && !subscribed:
 		return nobody
@@ -108,7 +107,7 @@ func (o *otherSubscribers) askCount(ctx context.Context, c *redis.Client) driver
 		return driver.Unknown[int64]("Redis does not tell who subscribes to an end of the path")
 	}
 	return clients.CountSubscribers(o.trial, o.node, '.', func(channel string) driver.Told[int64] {
-		n, err := c.Publish(ctx, channel, clients.Marker(o.trial)).Result()
+		n, err := c.Do(ctx, "PUBLISH", channel, string(clients.Marker(o.trial))).Int()
 		if err != nil {
 			return unanswered[int64]("PUBLISH", err).Unless("allow the user +publish and the channel")
 		}
@@ -117,8 +116,8 @@ func (o *otherSubscribers) askCount(ctx context.Context, c *redis.Client) driver
 }
 
 // maySubscribe reports whether anybody has subscribed to a pattern, or to a channel that begins as all those of the trial do.
-func (o *otherSubscribers) maySubscribe(ctx context.Context, c *redis.Client) (bool, error) {
-	if patterns, err := c.PubSubNumPat(ctx).Result(); err != nil || patterns > 0 {
+func (o *otherSubscribers) maySubscribe(ctx context.Context, c *resp.Client) (bool, error) {
+	if patterns, err := c.Do(ctx, "PUBSUB", "NUMPAT").Int(); err != nil || patterns > 0 {
 		return true, err
 	}
 	prefix := o.node.Streams[0]
@@ -127,8 +126,8 @@ func (o *otherSubscribers) maySubscribe(ctx context.Context, c *redis.Client) (b
 			prefix = prefix[:len(prefix)-1]
 		}
 	}
-	channels, err := c.PubSubChannels(ctx, globEscaper.Replace(prefix)+"*").Result()
-	return len(channels) > 0, err
+	channels := c.Do(ctx, "PUBSUB", "CHANNELS", globEscaper.Replace(prefix)+"*")
+	return len(channels.Items) > 0, channels.Err
 }
 
 // outputBuffers has the bytes that wait for each client, by its id.
@@ -145,13 +144,13 @@ func (b outputBuffers) fullestUpTo(lastID int64) (fullest int64) {
 	return fullest
 }
 
-func askBuffers(ctx context.Context, c *redis.Client, class string) (driver.Told[outputBuffers], error) {
-	list, err := c.Do(ctx, "CLIENT", "LIST", "TYPE", class).Text()
-	if err != nil {
+func askBuffers(ctx context.Context, c *resp.Client, class string) (driver.Told[outputBuffers], error) {
+	list := c.Do(ctx, "CLIENT", "LIST", "TYPE", class)
+	if err := list.Err; err != nil {
 		return unanswered[outputBuffers]("CLIENT LIST", err), unlessRefusal(err)
 	}
 	buffers := outputBuffers{}
-	for line := range strings.Lines(list) {
+	for line := range strings.Lines(list.Text) {
 		id, noID := strconv.ParseInt(clientField(line, "id"), 10, 64)
 		bytes, noBytes := strconv.ParseInt(clientField(line, "omem"), 10, 64)
 		if noID != nil || noBytes != nil {
@@ -163,7 +162,7 @@ func askBuffers(ctx context.Context, c *redis.Client, class string) (driver.Told
 }
 
 // askFullest returns the most bytes that wait for one of them. CLIENT LIST names no channels, so any older subscriber counts.
-func (o *otherSubscribers) askFullest(ctx context.Context, c *redis.Client) (driver.Told[int64], error) {
+func (o *otherSubscribers) askFullest(ctx context.Context, c *resp.Client) (driver.Told[int64], error) {
 	lastID, known := o.lastID.Get()
 	if !known {
 		return o.lastID, nil
@@ -177,7 +176,7 @@ func (o *otherSubscribers) askFullest(ctx context.Context, c *redis.Client) (dri
 }
 
 // addRoom keeps below the soft limit too, because a subscriber that is stuck above it goes after the run.
-func (o *otherSubscribers) addRoom(ctx context.Context, c *redis.Client, look *driver.Look) error {
+func (o *otherSubscribers) addRoom(ctx context.Context, c *resp.Client, look *driver.Look) error {
 	look.Add(o.elsewhere)
 	limit, told := o.limit.Get()
 	if o.count == nobody || told && limit.lowest() == 0 {
@@ -211,15 +210,15 @@ func (o *otherSubscribers) addRoom(ctx context.Context, c *redis.Client, look *d
 }
 
 // doubtNodes notes if messages may reach more than so many nodes. A PUBLISH goes to all replicas, and to a whole cluster.
-func (o *otherSubscribers) doubtNodes(ctx context.Context, c *redis.Client, asked int) {
+func (o *otherSubscribers) doubtNodes(ctx context.Context, c *resp.Client, asked int) {
 	further := nobody
 	if _, clustered := serverVersion(ctx, c); clustered {
-		nodes, err := c.ClusterNodes(ctx).Result()
-		if further = driver.Known(int64(strings.Count(nodes, "\n") - 1)); err != nil {
-			further = unanswered[int64]("CLUSTER NODES", err)
+		nodes := c.Do(ctx, "CLUSTER", "NODES")
+		if further = driver.Known(int64(strings.Count(nodes.Text, "\n") - 1)); nodes.Err != nil {
+			further = unanswered[int64]("CLUSTER NODES", nodes.Err)
 		}
-	} else if info := c.InfoMap(ctx, "replication"); info.Err() == nil { // or else each look states that INFO is missing
-		further = figureOf(info, "Replication", "connected_slaves")
+	} else if info, err := askInfo(ctx, c, "replication"); err == nil { // or else each look states that INFO is missing
+		further = info.figure("connected_slaves")
 	}
 	if n, _ := further.OrDoubt(&o.elsewhere, o.harm); n >= int64(asked) {
 		o.elsewhere.DoubtUnless(o.harm, "its messages also reach nodes that neither --broker nor --sub-broker names", "name all nodes")

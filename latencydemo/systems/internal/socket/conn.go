@@ -16,10 +16,13 @@ import (
 	"felix/latencydemo/systems/internal/clients"
 )
 
+// OwnClient is the name of a client that needs no library, for the record.
+const OwnClient = "latencydemo's own"
+
 // ClientName returns the name of a client on a Conn, for the record. The library with the given module path serves it for
 // the given purpose.
 func ClientName(module, purpose string) string {
-	return "latencydemo's own, with " + cmp.Or(driver.ModuleVersion(module), module) + " for " + purpose
+	return OwnClient + ", with " + cmp.Or(driver.ModuleVersion(module), module) + " for " + purpose
 }
 
 // Protocol gives the bytes of a Conn their meaning.

@@ -154,6 +154,7 @@ func TestStreamsRefuseServers(t *testing.T) {
 		{conf: fmt.Sprintf("replicaof 127.0.0.1 %d", drivertest.FreePort(t)), text: "READONLY", hint: "name the primary"},
 		{rules: "-xgroup", text: "NOPERM", hint: "+@stream"},
 		{rules: "-xtrim", text: "trim stream", hint: "+@stream"},
+		{rules: "-select", path: "1", text: "select the database: NOPERM", hint: "leave the path of the URL out"},
 		{path: "first", text: "not the number of a database", hint: "redis://HOST/0"},
 		{stream: "price", text: "holds a string", hint: "another key"},
 		{stream: "orders", set: "maxlen=10", text: "would delete the entries of your stream", hint: "leave that setting"},

@@ -64,7 +64,7 @@ func TestCommitIsBuiltOnce(t *testing.T) {
 		cache: &cache{dir: t.TempDir(), maxBytes: maxCacheBytes}}
 	build := func() []byte {
 		g.outDir = t.TempDir()
-		if err := g.buildOne(t.Context(), BenchFile, BenchFile); err != nil {
+		if err := g.buildAll(t.Context(), []string{BenchFile}); err != nil {
 			t.Fatal(err)
 		}
 		program, _ := os.ReadFile(filepath.Join(g.outDir, BenchFile))
@@ -89,7 +89,7 @@ func TestProfileOfACommit(t *testing.T) {
 	for flags, read := range map[string]bool{"-mod=mod": false, "-pgo=auto": true} {
 		t.Setenv("GOFLAGS", flags)
 		g := goBuilder{root: root, outDir: t.TempDir(), env: os.Environ()}
-		err := g.buildOne(t.Context(), BenchFile, BenchFile)
+		err := g.buildAll(t.Context(), []string{BenchFile})
 		if (err != nil) != read || read && !strings.Contains(err.Error(), "profile") {
 			t.Errorf("GOFLAGS=%s: %v", flags, err)
 		}

@@ -10,6 +10,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"felix/internal/build"
 	"felix/internal/cli"
@@ -58,34 +61,56 @@ type goBuilder struct {
 	say     func(string)
 }
 
-// buildAll builds each command. In a comparison it also builds the anonymous binaries.
+// buildAll builds each command. In a comparison it also builds the anonymous binaries. The programs are linked at the same time.
 func (g goBuilder) buildAll(ctx context.Context, commands []string) error {
+	compilePackages := func() {}
+	if g.arm != "" {
+		compilePackages = sync.OnceFunc(func() { g.compilePackages(ctx, commands) })
+	}
+	var links errgroup.Group
 	for _, command := range commands {
-		if err := g.buildOne(ctx, command, command, "-ldflags", g.ldflags); err != nil {
-			return err
-		}
-		if g.arm == "" {
-			continue
-		}
-		if err := g.buildOne(ctx, command, command+anonymousSuffix, "-buildvcs=false"); err != nil {
-			return err
+		links.Go(func() error { return g.buildOne(ctx, command, command, g.ldflags, compilePackages) })
+		if g.arm != "" {
+			links.Go(func() error { return g.buildOne(ctx, command, command+anonymousSuffix, "-s -w", compilePackages) })
 		}
 	}
-	return nil
+	return links.Wait()
 }
 
-// buildOne builds command into the file outName in g.outDir.
-func (g goBuilder) buildOne(ctx context.Context, command, outName string, flags ...string) error {
-	// No flag here may change how a package is compiled, or the build could not reuse the work of go install.
-	args := []string{"build"}
-	if !strings.Contains(os.Getenv("GOFLAGS"), "-pgo") {
-		args = append(args, "-pgo=off") // the brokerd of an older commit has a default.pgo, and both sides must be compiled alike
+// compiling lets one build compile at a time. Two go commands do not wait for each other, and would both compile what they share.
+var compiling sync.Mutex
+
+// compilePackages brings the packages of the commands into Go's cache. If that fails, so does the build, which says why.
+func (g goBuilder) compilePackages(ctx context.Context, commands []string) {
+	compiling.Lock()
+	defer compiling.Unlock()
+	packages := phrase.Each(commands, func(command string) string { return commandDirs[command] })
+	_ = g.run(ctx, "", slices.Concat([]string{"list", "-export", "-buildvcs=false"}, g.overlayFlags(), pgoFlags(), packages))
+}
+
+func (g goBuilder) overlayFlags() []string {
+	if g.overlay == "" {
+		return nil
 	}
-	if g.ldflags != "" {
+	return []string{"-overlay", g.overlay}
+}
+
+// pgoFlags lets both sides be compiled alike, although the brokerd of an older commit has a default.pgo.
+func pgoFlags() []string {
+	if strings.Contains(os.Getenv("GOFLAGS"), "-pgo") {
+		return nil
+	}
+	return []string{"-pgo=off"}
+}
+
+// buildOne builds command into the file outName in g.outDir. Unless the program is in the cache, it first calls prepare.
+func (g goBuilder) buildOne(ctx context.Context, command, outName, ldflags string, prepare func()) error {
+	// No flag here may change how a package is compiled, or the build could not reuse the work of go install.
+	args := append([]string{"build"}, pgoFlags()...)
+	if ldflags != "" {
 		args = append(args, "-buildvcs=false") // Go's own stamp would name the checkout's commit, whichever is built
 	}
-	args = append(args, flags...)
-	args = append(args, commandDirs[command])
+	args = append(args, "-ldflags", ldflags, commandDirs[command])
 	file := filepath.Join(g.outDir, outName)
 	if g.cache != nil && g.cache.get(args, file) {
 		if outName == command {
@@ -93,11 +118,9 @@ func (g goBuilder) buildOne(ctx context.Context, command, outName string, flags 
 		}
 		return nil
 	}
-	paths := []string{"-o", file} // they are temporary, and so no part of the cache's key
-	if g.overlay != "" {
-		paths = append(paths, "-overlay", g.overlay)
-	}
-	if err := g.compile(ctx, command, slices.Insert(slices.Clone(args), 1, paths...)); err != nil || g.cache == nil {
+	prepare()
+	paths := append([]string{"-o", file}, g.overlayFlags()...) // they are temporary, and so no part of the cache's key
+	if err := g.run(ctx, command, slices.Insert(slices.Clone(args), 1, paths...)); err != nil || g.cache == nil {
 		return err
 	}
 	if err := g.cache.put(args, file); err != nil && outName == command {
@@ -106,8 +129,8 @@ func (g goBuilder) buildOne(ctx context.Context, command, outName string, flags 
 	return nil
 }
 
-// compile runs the go command with args, which build command.
-func (g goBuilder) compile(ctx context.Context, command string, args []string) error {
+// run runs the go command with args, which build command.
+func (g goBuilder) run(ctx context.Context, command string, args []string) error {
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Dir = g.root
 	cmd.Env = append(slices.Clip(g.env), "PWD="+g.root) // as a shell does: resolving a symbolic link would change the path

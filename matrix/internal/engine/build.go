@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -43,9 +44,15 @@ func (p *preparation) provide() (err error) {
 	return p.buildTargets()
 }
 
-// provideProgramsPerArm puts the programs of each arm into a directory of its own.
+// provideProgramsPerArm puts the programs of each arm into a directory of its own. It builds base and head at the same time.
 func (p *preparation) provideProgramsPerArm() error {
-	return p.eachArm(func(a *Arm) error { return p.provideFor(Arms{a}, filepath.Join(p.root, a.Name)) })
+	provide := func(a *Arm) error { return p.provideFor(Arms{a}, filepath.Join(p.root, a.Name)) }
+	if p.Range != nil || len(p.Arms) != 2 {
+		return p.eachArm(provide)
+	}
+	ofHead := make(chan error)
+	go func() { ofHead <- provide(p.Arms.Head()) }()
+	return cmp.Or(provide(p.Arms[0]), <-ofHead)
 }
 
 // provideFor puts the programs of arms with one source into dir. An arm's Build becomes that of the program that contains the

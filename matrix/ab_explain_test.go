@@ -9,9 +9,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/google/pprof/profile"
 
 	"felix/internal/record/runrecord"
@@ -93,15 +95,15 @@ func TestABExplains(t *testing.T) {
 func TestExplanationGetsItsOwnPairs(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=head:slow")
-	code, stdout, stderr := b.ab("ab", append(twoBinaries(b), "--gate", b.gateFile(oneCell+noLooks), "-v")...)
+	code, stdout, stderr := b.ab("ab", append(twoBinaries(b), "--gate", b.gateFile(oneCell+noLooks), "-v", "--explain")...)
 	if code != 1 {
 		t.Fatalf("exit code %d:\n%s%s", code, stdout, stderr)
 	}
 	wantMatch(t, unwrapped(stdout), `FAIL: the (?s:.*) after [45] pairs(?s:.*)compared .*n=12\s+pairs`)
 }
 
-// The cause once stood some 30 lines down, behind the waiver.
-func TestFailureBeginsWithItsCause(t *testing.T) {
+// The verdict does not wait for its cause, and the two fit on a screen.
+func TestCauseFollowsTheVerdict(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=head:slow")
 	dir := filepath.Join(b.dir, "s")
@@ -109,12 +111,40 @@ func TestFailureBeginsWithItsCause(t *testing.T) {
 	if lines := strings.Count(stdout, "\n"); lines > doc.MaxLines {
 		t.Errorf("%d lines:\n%s", lines, stdout)
 	}
-	wantMatch(t, stdout, `(?s)^FAIL: the median latency is [^\n]*\ncause .*\n(next|try) .*\nlone messages +p50 .*\nto accept `)
-	wantMatch(t, stderr, `(?s)matrix: FAIL: .*profiles of`)
+	wantMatch(t, stdout, `(?s)^FAIL: the median latency is .*\nlone messages +p50 .*\nto accept .*\n\ncause .*\n(next|try) `)
+	wantMatch(t, stderr, `(?s)looking for the cause for at most 30s.*profiles of`)
 
 	_, verbose, _ := b.call("ab", "--resume", dir, "-v")
 	if details := regexp.MustCompile(`\n(switches|also|same|unclear) `); details.MatchString(stdout) || !details.MatchString(verbose) {
 		t.Errorf("want %s only with -v:\n%s\n%s", details, stdout, verbose)
+	}
+}
+
+func TestWhichVerdictsAreExplained(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	type result struct {
+		Exit          int
+		NamesFunction bool
+	}
+	for name, tt := range map[string]struct {
+		fake, gate string
+		flags      []string
+		want       result
+	}{
+		"a gain":                    {"base:slow", "", nil, result{0, true}},
+		"a loss within the margin":  {"head:slow", "fail_margin: 900%\n", nil, result{0, true}},
+		"a gain, with --no-explain": {"base:slow", "", []string{"--no-explain"}, result{0, false}},
+		"no change":                 {"none", "", nil, result{0, false}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := newBench(t, "FAKE_AB="+tt.fake)
+			code, stdout, stderr := b.ab("ab", slices.Concat(twoBinaries(b), []string{"--gate", b.gateFile(oneCell + tt.gate)}, tt.flags)...)
+			if diff := cmp.Diff(tt.want, result{code, strings.Contains(stdout, "broker.checksum")}); diff != "" {
+				t.Errorf("(-want +got):\n%s%s%s", diff, stdout, stderr)
+			}
+		})
 	}
 }
 
@@ -126,7 +156,7 @@ func TestAllocationsGetHeapProfiles(t *testing.T) {
 	if code != 1 {
 		t.Fatalf("exit code %d:\n%s%s", code, stdout, stderr)
 	}
-	wantMatch(t, stdout, `^FAIL: .*\ncause +the server allocates more in broker\.clone \(broker/stream\.go:7\)`)
+	wantMatch(t, stdout, `^FAIL: (?s:.*)\ncause +the server allocates more in broker\.clone \(broker/stream\.go:7\)`)
 	wantMatch(t, stdout, `\nnext +go tool pprof -alloc_space -peek .*\n.*/runs/`)
 }
 
@@ -148,6 +178,15 @@ func TestInterruptedExplanationPrintsTheVerdict(t *testing.T) {
 	wantMatch(t, stdout.String(), `^FAIL: the median latency is `)
 }
 
+// The profiled trial of head waits until it is interrupted, and nobody but the explanation does that.
+func TestExplanationEndsByItself(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	b := newBench(t, "FAKE_AB=head:slow head:hang-in-profile")
+	b.want(1, `^FAIL: the median latency is (?s:.*)\nwhere +broker ingress`,
+		append([]string{"ab", "--cooldown", "0", "--no-report", "--timeout", "1h", "--gate", b.gateFile(oneCell)}, twoBinaries(b)...)...)
+}
+
 // Both sides are equal, so only the limit tells which case matters.
 func TestABExplainsTheCaseThatBreaksALimit(t *testing.T) {
 	racetest.Heavy(t)
@@ -156,6 +195,6 @@ func TestABExplainsTheCaseThatBreaksALimit(t *testing.T) {
 		b := newBench(t, "FAKE_AB=none")
 		gate := b.gateFile("limits: ['p50 < 100us at " + payload + "']\n")
 		args := append([]string{"ab", "--cooldown", "0", "--no-report", "--gate", gate, "--grid", b.grid(1, 64, 128)}, twoBinaries(b)...)
-		b.want(1, `^FAIL: head breaks the limit .*\nlimit +base breaks p50 < 100us(?s:.*)\ncompared +head with base: `+payload, append(args, "-v")...)
+		b.want(1, `^FAIL: head breaks the limit (?s:.*)\nlimit +base breaks p50 < 100us(?s:.*)\ncompared +head with base: `+payload, append(args, "-v")...)
 	}
 }

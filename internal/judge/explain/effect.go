@@ -43,7 +43,7 @@ func (e Effect) MarshalJSON() ([]byte, error) {
 // effects compares the results by which the case is judged.
 func (t *Trials) effects() (out []Effect) {
 	metrics := t.Case.ComparedMetrics()
-	for _, m := range slices.Concat(t.KnownWorse, t.limitedMetrics(), t.Sessions.changedResults()) { // an earlier test may judge more, such as memory
+	for _, m := range slices.Concat(t.KnownWorse, t.limitedMetrics(), t.changedInSpeed(), t.Sessions.changedResults()) { // an earlier test may judge more, such as memory
 		if !slices.Contains(metrics, m) {
 			metrics = append(metrics, m)
 		}
@@ -109,7 +109,8 @@ func (e *Effect) acceptGate(r *verdict.MetricResult, knownWorse bool) {
 		e.ConfirmedBy = e.N
 	}
 	e.adopt(r.Cell)
-	e.N, e.Established = r.Pairs, knownWorse || confirmed
+	large := r.IsJudged() && r.Significant && leastSize(r.Change) > contrast.By(1+verdict.DefaultFailMargin).Size() // whatever the gate's margins
+	e.N, e.Established = r.Pairs, knownWorse || confirmed || r.Improved || large
 	e.Gated, e.proved, e.failed = true, r.ExceedsMargin(), r.Outcome == verdict.Fail
 	if e.proved {
 		e.least = leastSize(r.Change)
@@ -140,6 +141,16 @@ func (c *Case) ProvedServerCPU() *Effect {
 		return &c.Effects[i]
 	}
 	return nil
+}
+
+// changedInSpeed returns the rates, latencies and CPU times in which a gate has judged a change.
+func (t *Trials) changedInSpeed() (metrics []runrecord.Metric) {
+	for i := range t.Judged {
+		if r := &t.Judged[i]; r.IsJudged() && r.ChangedInSpeed() {
+			metrics = append(metrics, r.Metric)
+		}
+	}
+	return metrics
 }
 
 // limitedMetrics returns the metrics of the broken limits, if they can be compared by their ratio. A growth may be 0 or negative.

@@ -31,13 +31,13 @@ func decide(spec Spec, cases []pairing.PairedCase, ended bool) Verdict {
 	}
 	j.finish()
 	j.addEvidence(&s, cases, faults)
-	j.LooksWorse = j.Outcome == Inconclusive && !s.ChoseInconclusive && !faults.BreakHead() && slices.ContainsFunc(j.Metrics, isOpenAndWorse)
+	j.LooksWorse = j.Outcome == Inconclusive && !s.ChoseInconclusive && !faults.BreakHead() && slices.ContainsFunc(j.Metrics, MetricResult.IsOpenAndWorse)
 	return j.Verdict
 }
 
-// isOpenAndWorse reports whether an undecided metric looks worse in more than one pair: by the scouts' rule if it follows that, and
+// IsOpenAndWorse reports whether an undecided metric looks worse in more than one pair: by the scouts' rule if it follows that, and
 // otherwise by more than its pass margin.
-func isOpenAndWorse(r MetricResult) bool {
+func (r MetricResult) IsOpenAndWorse() bool {
 	return r.Outcome == Inconclusive && r.Pairs >= agreeingPairs && (r.looksWorse || r.Harm() > math.Log1p(r.PassMargin))
 }
 

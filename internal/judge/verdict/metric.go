@@ -110,6 +110,12 @@ func (r *MetricResult) finalSample() compare.Sample {
 // ExceedsMargin reports whether the change, for better or worse, is shown to be larger than the fail margin.
 func (r *MetricResult) ExceedsMargin() bool { return r.Outcome == Fail || r.Improved }
 
+// ChangedInSpeed reports whether the metric is a rate, a latency or a CPU time, and significantly better or worse by any amount.
+func (r *MetricResult) ChangedInSpeed() bool {
+	kind, cpu := r.Metric.Info().Kind, r.Metric == runrecord.CPUSecondsPerGB || r.Metric == runrecord.ServerCPUPerMessage
+	return (kind == runrecord.RateMetric || kind == runrecord.LatencyMetric || cpu) && r.Metric == r.Metric.Plain() && !r.IsSoak() && r.Finding().Differs()
+}
+
 // BeyondMargin returns the direction of a change that ExceedsMargin. Any other is unclear.
 func (r *MetricResult) BeyondMargin() contrast.Finding {
 	if !r.ExceedsMargin() {

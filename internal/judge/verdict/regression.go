@@ -243,21 +243,31 @@ func RegressionOf(v *Verdict) (r Regression, found bool) {
 	return mostFaults(v.Faults)
 }
 
-// clearestFailedMetric picks the failed metric whose change is largest relative to its noise, because
-// that one takes the fewest trials to detect.
+// clearestFailedMetric picks the failed metric that takes the fewest trials to detect.
 func clearestFailedMetric(metrics []MetricResult) (r Regression, found bool) {
+	m := clearest(metrics, func(m *MetricResult) bool { return m.Outcome == Fail })
+	if m == nil {
+		return r, false
+	}
+	return Regression{Case: m.Case, Metric: m.Metric, Worse: math.Expm1(m.Harm()), WithoutFiles: m.WithoutFiles}, true
+}
+
+// ClearestChange returns the clearest of the judged metrics that have ChangedInSpeed, or nil.
+func (v *Verdict) ClearestChange() *MetricResult {
+	return clearest(v.Metrics, (*MetricResult).ChangedInSpeed)
+}
+
+// clearest returns the chosen metric whose change is largest relative to its noise, or nil.
+func clearest(metrics []MetricResult, chosen func(*MetricResult) bool) (best *MetricResult) {
 	const minSD = 1e-3 // avoids dividing by zero
 	maxEffectSize := 0.0
 	for i := range metrics {
 		m := &metrics[i]
-		effectSize := m.Harm() / max(float64(m.SD), minSD)
-		if m.Outcome == Fail && effectSize > maxEffectSize {
-			maxEffectSize = effectSize
-			r = Regression{Case: m.Case, Metric: m.Metric, Worse: math.Expm1(m.Harm()), WithoutFiles: m.WithoutFiles}
-			found = true
+		if effectSize := math.Abs(m.Harm()) / max(float64(m.SD), minSD); chosen(m) && effectSize > maxEffectSize {
+			best, maxEffectSize = m, effectSize
 		}
 	}
-	return r, found
+	return best
 }
 
 // firstNewSlowMode picks the first case in which the bad commit has significantly more slow trials.

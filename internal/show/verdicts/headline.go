@@ -49,7 +49,8 @@ func (s *summary) headline(figures []figure) (h doc.Headline, told string) {
 		answer = s.firstReason(verdict.CodeUnusable, verdict.CodeDropped, verdict.CodeNotJudged)
 		told = answer
 	default:
-		known := cmp.Or(s.changesText(figures), phrase.Either(s.systemsDiffer, "no difference so far", "no regression so far"))
+		worrying := phrase.Either(slices.ContainsFunc(figures, func(f figure) bool { return f.IsOpenAndWorse() }), "a regression is possible", "no regression so far")
+		known := cmp.Or(s.changesText(figures), phrase.Either(s.systemsDiffer, "no difference so far", worrying))
 		told = s.openText(figures)
 		answer = known + "; " + told
 	}

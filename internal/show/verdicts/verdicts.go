@@ -23,21 +23,32 @@ func Of(result gate.Result) doc.Document { return Explained(result, nil) }
 
 // Explained lays out a result with its explanation, which may be nil, and with further caveats.
 func Explained(result gate.Result, x *explain.Explanation, caveats ...string) doc.Document {
-	var s *summary
-	switch r := result.(type) {
-	case gate.TwoArms:
-		s = ofTwoArms(r)
-	case gate.ManyArms:
-		s = ofManyArms(r)
-	case gate.Sweep:
-		s = ofSweep(r)
-	case *rank.Ranking:
+	if r, ok := result.(*rank.Ranking); ok {
 		return ranks.Document(r)
-	default:
-		panic(fmt.Sprintf("no layout for %T", result))
 	}
+	s := summaryOf(result)
 	s.explanation, s.leading = x, slices.Concat(caveats, s.leading)
 	return s.document()
+}
+
+// Cause lays out what Explained adds to the verdict of a gate, for a reader who has that already.
+func Cause(result gate.Result, x *explain.Explanation) doc.Document {
+	s := summaryOf(result)
+	s.explanation = x
+	cause, evidence := s.causeFacts()
+	return doc.Document{cause, doc.Details{Title: "Why", Blocks: doc.Document{evidence}}}
+}
+
+func summaryOf(result gate.Result) *summary {
+	switch r := result.(type) {
+	case gate.TwoArms:
+		return ofTwoArms(r)
+	case gate.ManyArms:
+		return ofManyArms(r)
+	case gate.Sweep:
+		return ofSweep(r)
+	}
+	panic(fmt.Sprintf("no layout for %T", result))
 }
 
 // Comment returns the document of a verdict with no details but its chart, because a pull request's comment has a size limit.

@@ -60,7 +60,7 @@ func (g *gated) reportAA() (int, error) {
 		return 0, err
 	}
 	code := r.ExitCode(g.x.Spec.Inconclusive)
-	if err := g.opts.print(g.x.Stdout, verdicts.AA(&r, g.x.Experiment.ResumeCommand)); err != nil {
+	if err := g.opts.Print(g.x.Stdout, verdicts.AA(&r, g.x.Experiment.ResumeCommand)); err != nil {
 		return 0, err
 	}
 	if len(r.NoiseFloor) == 0 {

@@ -23,9 +23,9 @@ import (
 // writePlan prints the whole plan of a gate, but for its duration.
 func (g *gated) writePlan(p watch.Plan) {
 	g.writeMeasuring(p)
-	if g.explainsFailures() {
+	if g.explainsChanges() {
 		felix := g.x.Arms.Head().Grid.Cells[0].Case.System == workload.SystemFelix
-		p.Line("explains", "a failure, from %s (not with --no-explain)", phrase.Either(felix, "CPU profiles", "the CPU time and memory of the server"))
+		p.Line("explains", "a failure or a change, from %s (not with --no-explain)", phrase.Either(felix, "CPU profiles", "the CPU time and memory of the server"))
 	}
 	if budget := g.x.Experiment.Budget; budget > 0 {
 		p.Line("budget", "%v: undecided by then is inconclusive, with the figures so far", budget)

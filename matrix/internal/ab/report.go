@@ -12,32 +12,46 @@ import (
 	"felix/internal/show/explained"
 	"felix/internal/show/verdicts"
 	"felix/internal/small/optional"
+	"felix/internal/small/phrase"
 	"felix/matrix/internal/cmd"
 	"felix/matrix/internal/engine"
 )
 
-// report prints the verdict, with its cause if that is called for. It returns the exit code.
+// report prints the verdict, and then its cause if that is called for. It returns the exit code.
 func (g *gated) report() (int, error) {
 	v := g.gate.Result()
 	if err := cmd.WriteJSON(g.x.Dir(), gate.VerdictFile, v); err != nil {
 		return 0, err
 	}
-	if err := g.opts.PrintResult(g.x.Stdout, v, g.causeOf(v), g.caveats()); err != nil {
+	if _, err := io.WriteString(g.x.Stdout, verdicts.Explained(v, nil, g.caveats()...).Text(g.opts.Verbose)); err != nil {
+		return 0, err
+	}
+	why := g.causeOf(v)
+	if why != nil {
+		if cause := verdicts.Cause(v, why).Text(g.opts.Verbose); cause != "" {
+			fmt.Fprint(g.x.Stdout, "\n"+cause)
+		} else {
+			g.x.Log("no cause was found")
+		}
+	}
+	if err := g.opts.appendMarkdown(verdicts.Explained(v, why, g.caveats()...)); err != nil {
 		return 0, err
 	}
 	g.x.Logf("to judge the records again: analysis gate %s", g.x.Dir())
 	return v.ExitCode(), nil
 }
 
-// PrintResult prints a result with its explanation, which may be nil, and with further caveats.
-func (o *Options) PrintResult(w io.Writer, v gate.Result, why *explain.Explanation, caveats []string) error {
-	return o.print(w, verdicts.Explained(v, why, caveats...))
+// Print writes d to w, and appends it to the file of --markdown.
+func (o *Options) Print(w io.Writer, d doc.Document) error {
+	if _, err := io.WriteString(w, d.Text(o.Verbose)); err != nil {
+		return err
+	}
+	return o.appendMarkdown(d)
 }
 
-// print writes d to w, and appends it to the file of --markdown.
-func (o *Options) print(w io.Writer, d doc.Document) error {
-	if _, err := io.WriteString(w, d.Text(o.Verbose)); err != nil || o.Markdown == "" {
-		return err
+func (o *Options) appendMarkdown(d doc.Document) error {
+	if o.Markdown == "" {
+		return nil
 	}
 	return cmd.AppendMarkdown(o.Markdown, func(w io.Writer) error {
 		_, err := io.WriteString(w, d.Markdown()+"\n")
@@ -71,7 +85,7 @@ func (g *gated) sameCommit() string {
 
 // Explain prints the explanation of the result, without the verdict.
 func (o *Options) Explain(x *engine.Engine) error {
-	why, err := x.Explain(gate.Judge(x.Description, x.Spec, x.Records()))
+	why, err := x.Explain(gate.Judge(x.Description, x.Spec, x.Records()), 0)
 	if err != nil {
 		return err
 	}
@@ -84,16 +98,19 @@ func (o *Options) Explain(x *engine.Engine) error {
 	return cmd.AppendMarkdown(o.Markdown, report.WriteMarkdown)
 }
 
-// causeOf returns the explanation of v, or nil if it needs none or cannot have one. That takes trials, so it first says the outcome.
+// causeOf returns the explanation of v, or nil if it needs none or cannot have one.
 func (g *gated) causeOf(v gate.Result) *explain.Explanation {
 	if !g.shouldExplain(v) {
 		return nil
 	}
-	if !g.x.Interrupted() {
-		g.x.Log(verdicts.Of(v).Headline().Text)
-		g.x.Log("looking for the cause; Ctrl-C prints the verdict with what is known by then")
+	limit, within := engine.ExplanationTime, " for at most "+phrase.About(engine.ExplanationTime)
+	if g.opts.explain {
+		limit, within = 0, ""
 	}
-	why, err := g.x.Explain(v)
+	if !g.x.Interrupted() {
+		g.x.Log("looking for the cause" + within + "; Ctrl-C prints what is known by then")
+	}
+	why, err := g.x.Explain(v, limit)
 	if err != nil {
 		g.x.Logf("no explanation: %v", err) // not fatal: the verdict is still valid
 		return nil
@@ -107,7 +124,9 @@ func (g *gated) shouldExplain(v gate.Result) bool {
 		return true
 	}
 	outcome, _ := v.Why()
-	return outcome == verdict.Fail && !failedOnlyOverTime(v) && g.explainsFailures() && !v.Evidence().LeaveNoFigures()
+	t, twoArms := v.(gate.TwoArms)
+	changed := twoArms && !t.SystemsDiffer && t.ClearestChange() != nil
+	return (outcome == verdict.Fail && !failedOnlyOverTime(v) || changed) && g.explainsChanges() && !v.Evidence().LeaveNoFigures()
 }
 
 // failedOnlyOverTime reports whether a long case is all that has failed. The verdict says what has grown, and the profiles of a
@@ -121,8 +140,8 @@ func failedOnlyOverTime(result gate.Result) bool {
 	return len(failed) > 0 && !slices.ContainsFunc(failed, func(m verdict.MetricResult) bool { return !m.IsSoak() })
 }
 
-// explainsFailures reports whether a failing verdict gets an explanation.
-func (g *gated) explainsFailures() bool {
+// explainsChanges reports whether a failure, or a change in speed, gets an explanation.
+func (g *gated) explainsChanges() bool {
 	if g.opts.explain {
 		return true
 	}

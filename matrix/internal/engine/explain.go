@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"fmt"
 	"io/fs"
 	"os"
@@ -14,7 +15,6 @@ import (
 	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
 	"felix/internal/machine/cputime"
-	"felix/internal/plan/crowded"
 	"felix/internal/plan/deployment"
 	"felix/internal/record/store"
 	"felix/internal/session"
@@ -22,16 +22,32 @@ import (
 	"felix/matrix/internal/cmd"
 )
 
-// Explain says why one arm is slower than another, and stores that.
+// ExplanationTime is the most that an explanation takes for which the user has not asked.
+const ExplanationTime = 30 * time.Second
+
+// explainer takes the trials of an explanation.
+type explainer struct {
+	*Engine
+	end time.Time // of its trials; zero if it may take its time
+}
+
+// Explain says why one arm is slower or faster than another, and stores that. It takes at most limit, unless that is 0.
 //
-// The trials already recorded show which part of the system slowed down. Naming the functions takes CPU
+// The trials already recorded show which part of the system has changed. Naming the functions takes CPU
 // profiles. Profiling distorts measurements, so it runs in extra trials that never count towards the verdict.
-func (x *Engine) Explain(v gate.Result) (*explain.Explanation, error) {
+func (x *Engine) Explain(v gate.Result, limit time.Duration) (*explain.Explanation, error) {
+	const toAnalyse = 2 * time.Second
+	e := explainer{Engine: x}
+	if limit > 0 {
+		e.end = time.Now().Add(limit - toAnalyse)
+	}
 	base, head := x.armsToExplain(v)
-	if err := x.measureFurther(v); err != nil {
+	caseIndex := x.caseToExplain(v)
+	before := e.keepingTimeForProfiles(caseIndex)
+	if err := before.ablate(v); err != nil {
 		return nil, err
 	}
-	if err := x.ablate(v); err != nil {
+	if err := before.measureFurther(caseIndex); err != nil {
 		return nil, err
 	}
 	explanation, err := gate.Explain(x.Experiment.Stored, base, head, x.Logf)
@@ -43,7 +59,7 @@ func (x *Engine) Explain(v gate.Result) (*explain.Explanation, error) {
 	cases := explanation.Cases
 	worthProfiling := len(cases) > 0 && cases[0].WorthProfiling() && !x.Spec.IsLongCase(cases[0].Name)
 	if worthProfiling && !x.Interrupted() {
-		if err := x.profileCase(&cases[0], base, head); err != nil {
+		if err := e.profileCase(&cases[0], base, head); err != nil {
 			return nil, err
 		}
 		// Explain again, now that the session directory holds the profiles.
@@ -55,38 +71,78 @@ func (x *Engine) Explain(v gate.Result) (*explain.Explanation, error) {
 	return explanation, cmd.WriteJSON(x.Dir(), gate.ExplanationFile, explanation)
 }
 
-// measureFurther gives the case that has failed the pairs that an explanation needs, as far as they fit into profilingBudget. The
-// gate stops at the first proof, but an explanation tests many more figures than the gate. Who gives looks has chosen the pairs.
-func (x *Engine) measureFurther(v gate.Result) error {
-	const explainedPairs = 12
+// fitting returns how many of the wanted pairs end in time, if each takes so long.
+func (x explainer) fitting(wanted int, each time.Duration) int {
+	if x.end.IsZero() {
+		return wanted
+	}
+	return max(0, min(wanted, int(time.Until(x.end)/max(time.Millisecond, each))))
+}
+
+// keepingTimeForProfiles returns an explainer that ends early enough for the profiles of a case, which tell most.
+func (x explainer) keepingTimeForProfiles(caseIndex int) explainer {
+	if x.end.IsZero() || caseIndex < 0 {
+		return x
+	}
+	_, each := x.profiledPairs(caseIndex)
+	if pairs := x.fitting(clearProfiledPairs, each); pairs >= minProfiledPairs {
+		x.end = x.end.Add(-time.Duration(pairs) * each)
+	}
+	return x
+}
+
+// caseToExplain returns the case of the metric that has failed or, without a failure, has changed most clearly. It is -1 if there is none.
+func (x *Engine) caseToExplain(v gate.Result) int {
 	t, ok := v.(gate.TwoArms)
-	if !ok || len(x.Spec.Looks) > 0 || x.BlockPairs() > 1 || x.Interrupted() {
+	if !ok {
+		return -1
+	}
+	switch regression, _ := verdict.RegressionOf(t.Verdict); {
+	case t.FailsOnlyLimits():
+		return x.Arms.indexOfReportedCase(t.BrokenLimits()[0].Case)
+	case regression.Metric != "":
+		return x.Arms.indexOfReportedCase(regression.Case)
+	case t.Outcome != verdict.Fail && t.ClearestChange() != nil:
+		return x.Arms.indexOfReportedCase(t.ClearestChange().Case)
+	}
+	return -1
+}
+
+// measureFurther gives a case the pairs that an explanation needs, as far as they fit into profilingBudget. The gate stops at the
+// first proof, but an explanation tests many more figures than the gate. Who gives looks has chosen the pairs.
+func (x explainer) measureFurther(caseIndex int) error {
+	const explainedPairs = 12
+	if caseIndex < 0 || len(x.Spec.Looks) > 0 || x.BlockPairs() > 1 || x.Interrupted() {
 		return nil
 	}
-	regression, _ := verdict.RegressionOf(t.Verdict)
-	if t.FailsOnlyLimits() {
-		broken := t.BrokenLimits()[0]
-		regression = verdict.Regression{Case: broken.Case, Metric: broken.Metric}
-	}
-	caseIndex := x.Arms.indexOfReportedCase(regression.Case)
-	if regression.Metric == "" || caseIndex < 0 {
-		return nil
-	}
-	pairs := min(explainedPairs-x.LatestPair(caseIndex), int(profilingBudget/max(time.Second, x.Experiment.PairTime(caseIndex))))
+	each := x.Experiment.PairTime(caseIndex)
+	pairs := x.fitting(min(explainedPairs-x.LatestPair(caseIndex), int(profilingBudget/max(time.Second, each))), each)
 	if pairs < 1 {
 		return nil
 	}
-	return measureAside(x.Experiment.Aside(gate.FurtherFile, x.Experiment.Arms), experiment.Paired{Last: pairs - 1, Cases: []int{caseIndex}},
+	return x.measureAside(x.Experiment.Aside(gate.FurtherFile, x.Experiment.Arms), experiment.Paired{Last: pairs - 1, Cases: []int{caseIndex}},
 		fmt.Sprintf("measuring %s of %s for the explanation", phrase.Count(pairs, "more pair"), x.plainNames()[caseIndex]))
 }
 
-// measureAside completes the pairs of an explanation, and announces them unless an earlier invocation has measured all.
-func measureAside(aside *experiment.Experiment, pairs experiment.Paired, announcement string) error {
+// measureAside completes the pairs of an explanation, and announces them unless an earlier invocation has measured all. It stops
+// if one more pair as long as the last would not end in time, and interrupts one that takes longer.
+func (x explainer) measureAside(aside *experiment.Experiment, pairs experiment.Paired, announcement string) error {
 	if err := aside.Read(); err != nil {
 		return err
 	}
 	if pairs.Rest(aside) > 0 {
 		aside.Say(announcement)
+	}
+	if !x.end.IsZero() {
+		var cancel context.CancelFunc
+		aside.Stop.Soft, cancel = context.WithDeadline(aside.Stop.Soft, x.end)
+		defer cancel()
+	}
+	enough, began := pairs.Enough, time.Now()
+	pairs.Enough = func() bool {
+		took := time.Since(began)
+		began = time.Now()
+		return x.fitting(1, took) == 0 || enough != nil && enough()
 	}
 	return aside.Measure(pairs)
 }
@@ -124,7 +180,7 @@ const (
 )
 
 // profileCase profiles the arms base and head on the case. Profiled pairs from an earlier invocation are reused.
-func (x *Engine) profileCase(c *explain.Case, base, head string) error {
+func (x explainer) profileCase(c *explain.Case, base, head string) error {
 	caseIndex := x.Arms.indexOfReportedCase(c.Name)
 	if caseIndex < 0 {
 		return fmt.Errorf("the grid has no case %q", c.Name)
@@ -146,17 +202,18 @@ func (x *Engine) profileCase(c *explain.Case, base, head string) error {
 		return clear || withoutProfile(aside, wanted) != nil
 	}
 	pairs, each := x.profiledPairs(caseIndex)
-	return measureAside(aside, experiment.Paired{Last: pairs - 1, Cases: []int{caseIndex}, Apart: true, Enough: enough},
-		fmt.Sprintf("taking %s of %s, in about %s", what, x.plainNames()[caseIndex], phrase.About(time.Duration(pairs)*each)))
+	if x.fitting(pairs, each) < minProfiledPairs {
+		x.Logf("no profiles within %s: they take about %s", phrase.About(ExplanationTime), phrase.About(minProfiledPairs*each))
+		return nil
+	}
+	return x.measureAside(aside, experiment.Paired{Last: pairs - 1, Cases: []int{caseIndex}, Apart: true, Enough: enough},
+		fmt.Sprintf("taking %s of %s, in about %s", what, x.plainNames()[caseIndex], phrase.About(time.Duration(x.fitting(pairs, each))*each)))
 }
 
 // profiledPairs returns the number of pairs in which a case is profiled, and estimates the time of each.
 func (x *Engine) profiledPairs(caseIndex int) (pairs int, each time.Duration) {
 	trial := x.Experiment.TimeOf(experiment.Step{{Arm: &x.Arms[0].Arm, Slot: session.Slot{Case: caseIndex}}})
-	if c := &x.Arms[0].Grid.Cells[caseIndex]; !c.Case.MeasuresThroughput() || c.Scout {
-		trial += profiledTime
-	}
-	each = max(time.Second, 2*trial)
+	each = 2 * (trial + profiledTime)
 	return min(max(int(profilingBudget/each), minProfiledPairs), maxProfiledPairs), each
 }
 
@@ -230,72 +287,4 @@ func (x *Engine) medianPublishRate(caseIndex int) float64 {
 		}
 	}
 	return stat.Median(rates)
-}
-
-// ablatedPairs is enough, because the question is only whether most of a proved regression is gone.
-const ablatedPairs = 3
-
-// ablate measures a failed cost case again without each of its ingredients in turn. Pairs of an earlier invocation are reused.
-func (x *Engine) ablate(result gate.Result) error {
-	v, ok := result.(gate.TwoArms)
-	if !ok {
-		return nil
-	}
-	name, caseIndex := x.failedCrowdedCase(v.Verdict)
-	if caseIndex < 0 {
-		return nil
-	}
-	x.Description.Ablated = name
-	if err := x.Description.Write(x.Dir()); err != nil {
-		return err
-	}
-	for _, ingredient := range crowded.IngredientsOf(&x.Arms.Head().Grid.Cells[caseIndex].Case) {
-		if x.Interrupted() {
-			break
-		}
-		if err := x.measureWithout(caseIndex, ingredient); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// failedCrowdedCase returns the reported name and the index of a cost case with ingredients in which head has failed, or -1.
-// Of several it takes the one with the fewest.
-func (x *Engine) failedCrowdedCase(v *verdict.Verdict) (name string, caseIndex int) {
-	var failed []string
-	for i := range v.Metrics {
-		if v.Metrics[i].Outcome == verdict.Fail {
-			failed = append(failed, v.Metrics[i].Case)
-		}
-	}
-	for _, f := range v.Faults {
-		if f.Head > 0 && v.Faults.BlameHead() {
-			failed = append(failed, f.Case)
-		}
-	}
-	ingredients := func(name string) int {
-		if i := x.Arms.indexOfReportedCase(name); i >= 0 && x.Arms.Head().Grid.Cells[i].Cost {
-			return len(crowded.IngredientsOf(&x.Arms.Head().Grid.Cells[i].Case))
-		}
-		return 0
-	}
-	if failed = slices.DeleteFunc(failed, func(name string) bool { return ingredients(name) == 0 }); len(failed) == 0 {
-		return "", -1
-	}
-	name = slices.MinFunc(failed, func(a, b string) int { return ingredients(a) - ingredients(b) })
-	return name, x.Arms.indexOfReportedCase(name)
-}
-
-func (x *Engine) measureWithout(caseIndex int, ingredient *crowded.Ingredient) error {
-	var arms []*session.Arm
-	for _, a := range x.Arms {
-		reduced, err := x.reducedArm(a, caseIndex, reduction{without: []*crowded.Ingredient{ingredient}})
-		if err != nil {
-			return err
-		}
-		arms = append(arms, &reduced.Arm)
-	}
-	return measureAside(x.Experiment.Aside(gate.AblationFile(ingredient), arms), experiment.Paired{Last: ablatedPairs - 1},
-		fmt.Sprintf("measuring %s without %s, in %d pairs", x.plainNames()[caseIndex], ingredient.Name, ablatedPairs))
 }

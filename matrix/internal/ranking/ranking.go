@@ -15,6 +15,7 @@ import (
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
+	"felix/internal/show/ranks"
 	"felix/internal/small/phrase"
 	"felix/matrix/internal/cmd"
 	"felix/matrix/internal/engine"
@@ -112,7 +113,7 @@ func (r *ranking) report() (int, error) {
 	if err := cmd.WriteJSON(r.x.Dir(), gate.VerdictFile, result); err != nil {
 		return 0, err
 	}
-	if err := r.opts.PrintResult(r.x.Stdout, result, nil, nil); err != nil {
+	if err := r.opts.Print(r.x.Stdout, ranks.Document(result)); err != nil {
 		return 0, err
 	}
 	r.x.Logf("to print the ranking again: analysis gate %s", r.x.Dir())

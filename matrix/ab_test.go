@@ -225,8 +225,8 @@ func TestABPlan(t *testing.T) {
 		t.Fatalf("exit code %d", code)
 	}
 	for _, want := range []string{
-		`gate +presets/gate.yml: fails if head is significantly more than 5 % worse,\s+passes if significantly less than 10 % \(alpha 0.05, 71 tests\)`, `head +binary .* env.ARM=head`,
-		`(?s)cases +5.*scouts +13.*several-cpus|cases +6.*several-cpus.*scouts +12`, // by the cores of the machine
+		`gate +presets/gate.yml: fails if head is significantly more than 5 % worse,\s+passes if significantly less than 10 % \(alpha 0.05, 87 tests\)`, `head +binary .* env.ARM=head`,
+		`(?s)cases +5.*scouts +17.*several-cpus|cases +6.*several-cpus.*scouts +16`, // by the cores of the machine
 		`ci-saturate fanout=10`, `pairs +up to 30 of every case`, `only after 12, 20 or 30 pairs`, `a pass takes at least 12 pairs(?s:.*)duration +about \d+m`,
 	} {
 		wantMatch(t, stdout, want)

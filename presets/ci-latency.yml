@@ -4,7 +4,6 @@ why: >-
   says nothing of batches, of large payloads or of many publishers. Broker and clients have a processor each, because
   processors of one machine differ in speed when neighbours use them.
 trials: 5
-sizes: {max_deliveries: 40000} # with ten subscribers, trials differ by more than a longer one would gain
 blocks:
   - why: p50 and p99 of these are what the gate reads.
     base: {preset: P1_hash, batch: 1, payload: 256, cpus: apart}

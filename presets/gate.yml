@@ -21,4 +21,3 @@ margins:                # tails vary more than medians, and memory follows the q
 guards:                 # like scouts, this holds a pass up only if it looks worse: between equal servers it varies by 25 %
   - rss at load=saturate fanout=10
 max_dropped: 0.20       # largest share of a case's pairs that may be dropped, where new pairs cannot replace them
-on_inconclusive: neutral

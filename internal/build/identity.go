@@ -249,7 +249,30 @@ func binarySHA256() (string, error) {
 	if runtime.GOOS == "linux" {
 		name = "/proc/self/exe" // still the running program if a rebuild has replaced the file
 	}
+	if sum, known := strings.CutPrefix(os.Getenv(hashEnv), fileStamp(name)+" "); known {
+		return sum, nil
+	}
 	return FileSHA256(name)
+}
+
+// hashEnv holds the fileStamp of a program and its SHA-256.
+const hashEnv = "LATENCYDEMO_SHA256"
+
+// HashVariable returns the entry of the environment that spares a program the hashing of its own file, which takes longer than its
+// start. It has no effect on another file, or once that one has changed.
+func HashVariable(file string) (string, error) {
+	stamp := fileStamp(file)
+	sum, err := FileSHA256(file)
+	return hashEnv + "=" + stamp + " " + sum, err
+}
+
+// fileStamp returns the size of a file and the time of its last change.
+func fileStamp(name string) string {
+	info, err := os.Stat(name)
+	if err != nil {
+		return "unknown"
+	}
+	return fmt.Sprintf("%d@%d", info.Size(), info.ModTime().UnixNano())
 }
 
 // FileSHA256 returns the SHA-256 of a file, in hex.

@@ -34,11 +34,9 @@ func (x *Experiment) bareTimeOf(step Step) (total time.Duration) {
 		case t.Arm.AtRate != nil:
 			total += x.Cooldown + ratesearch.TrialTime(t, session.TrialsOf(t.Arm, x.Done()))
 		case !inTurns:
-			total += x.Cooldown + cold + x.session.Model.Trial(t.GridCase())
-		case x.CoolAlone:
-			total += cold/n + x.session.Model.Turn(t.GridCase(), len(step))
+			total += x.PauseBefore(Step{t}) + cold + x.session.Model.Trial(t.GridCase())
 		default:
-			total += (x.Cooldown+cold)/n + x.session.Model.Turn(t.GridCase(), len(step))
+			total += (x.PauseBefore(step)+cold)/n + x.session.Model.Turn(t.GridCase(), len(step))
 		}
 	}
 	return total

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"felix/internal/build"
 	"felix/internal/record/store"
 )
 
@@ -14,8 +15,14 @@ const ClimbEnv = "LATENCYDEMO_WARMUP_CLIMB"
 // SharedProfileEnv tells a trial that its CPU profile is added to those of other trials, so it need not last longer for samples.
 const SharedProfileEnv = "LATENCYDEMO_SHARED_PROFILE"
 
-// lessons returns these variables for t.
+// lessons returns these variables for t, and that of build.HashVariable.
 func (s *Session) lessons(t Trial) (env []string) {
+	if hash, known := s.hashes.Load(t.Arm.Binary); known {
+		env = append(env, hash.(string))
+	} else if hash, err := build.HashVariable(t.Arm.Binary); err == nil { // otherwise the trial says what is wrong
+		s.hashes.Store(t.Arm.Binary, hash)
+		env = append(env, hash)
+	}
 	if s.File == store.ProfiledFile {
 		env = append(env, SharedProfileEnv+"=1")
 	}
@@ -23,10 +30,27 @@ func (s *Session) lessons(t Trial) (env []string) {
 	if t.Arm.Name != "" { // the sides of a comparison warm up alike
 		peers = s.Arms
 	}
-	if climb, known := longestClimb(s.Done, t.Case, peers); known {
+	climb, known := longestClimb(s.Done, t.Case, peers)
+	if !known && t.Arm.Name != "" && !slices.ContainsFunc(s.Done, func(d Done) bool { return d.Case == t.Case }) {
+		known = climbsNowhere(s.Done, peers)
+	}
+	if known {
 		env = append(env, ClimbEnv+"="+climb.String())
 	}
 	return env
+}
+
+// climbsNowhere reports whether every arm has been watched for a climb, and none has shown one in any case.
+func climbsNowhere(done []Done, arms []*Arm) bool {
+	watched := map[*Arm]bool{}
+	for _, d := range done {
+		if lead := d.Record.Rates.Lead; d.Record.Valid && lead != nil && lead.ClimbNs != nil {
+			if watched[d.Arm] = true; *lead.ClimbNs > 0 {
+				return false
+			}
+		}
+	}
+	return !slices.ContainsFunc(arms, func(a *Arm) bool { return !watched[a] })
 }
 
 // longestClimb returns how long the rate of the slowest starter among the arms climbs in a case. A machine that speeds up looks

@@ -70,3 +70,25 @@ func TestExplainingTrialsShareTheirProfile(t *testing.T) {
 		}
 	}
 }
+
+func TestALevelStartIsLearnedForAllCases(t *testing.T) {
+	base, head := &Arm{Name: "base"}, &Arm{Name: "head"}
+	climbed := func(a *Arm, climb time.Duration) Done {
+		r := &runrecord.Record{Valid: true}
+		r.Rates.Lead = &runrecord.Lead{ClimbNs: new(int64(climb))}
+		return Done{Trial: Trial{Arm: a}, Record: r}
+	}
+	for name, tt := range map[string]struct {
+		done []Done
+		want []string
+	}{
+		"both are level":          {[]Done{climbed(base, 0), climbed(head, 0)}, []string{ClimbEnv + "=0s"}},
+		"one has climbed":         {[]Done{climbed(base, 0), climbed(head, time.Second)}, nil},
+		"one side has yet to run": {[]Done{climbed(base, 0)}, nil},
+	} {
+		s := Session{Config: &Config{Arms: []*Arm{base, head}}, Done: tt.done}
+		if diff := cmp.Diff(tt.want, s.lessons(Trial{Arm: head, Slot: Slot{Case: 1}})); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}

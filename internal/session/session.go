@@ -28,7 +28,7 @@ type Config struct {
 
 	Timeout   time.Duration // per trial; 0 = four times the estimated duration, but at least two minutes
 	Cooldown  time.Duration // pause before each trial
-	CoolAlone bool          // no pause before trials that take turns, which find the machine in the same state anyway
+	CoolAlone bool          // no pause before trials that take turns, or that leave no work behind
 	WaitQuiet time.Duration // maximum wait for an idle machine before a trial; 0 = do not wait
 	Env       []string      // added to the environment of every trial
 	Calibrate bool          // test latencydemo's accuracy before the first trial, unless already done
@@ -48,6 +48,7 @@ type Session struct {
 	kept         map[*Arm]*keptServer // the servers that are up, with KeepServer
 	failedChecks []endedTrial         // of RecordCheck, until Start has saved them
 	overruns     sync.Map             // those that the user has been told of
+	hashes       sync.Map             // the result of build.HashVariable, by program
 	lastOrder    int                  // Record.Order of the latest record
 	checkErr     error                // of a check of a server, after which no trial may run
 }

@@ -19,9 +19,7 @@ import (
 
 // Prepare waits until the machine is ready for the trials, and starts the servers that stay up for them.
 func (s *Session) Prepare(together []Trial) error {
-	if !s.CoolAlone || len(together) == 1 {
-		pause(s.Stop.Soft, s.Cooldown)
-	}
+	pause(s.Stop.Soft, s.PauseBefore(together))
 	waitQuiet(s.Stop.Soft, s.WaitQuiet, together[0].GridCase().Case.CPUs, s.Say)
 	if s.Stop.Soft.Err() != nil {
 		return nil
@@ -30,6 +28,20 @@ func (s *Session) Prepare(together []Trial) error {
 		return err
 	}
 	return s.keepServers(together)
+}
+
+// PauseBefore returns how long the machine cools down before trials that run at the same time.
+func (c *Config) PauseBefore(together []Trial) time.Duration {
+	if c.CoolAlone && (len(together) > 1 || c.Stored.KeepServer <= 1 && !LeavesWork(*together[0].GridCase())) {
+		return 0
+	}
+	return c.Cooldown
+}
+
+// LeavesWork reports whether a trial of c may leave work behind, on a disk or in a server that runs on. A fresh Felix has the same
+// rate and latency without a pause before it.
+func LeavesWork(c workload.PlannedCase) bool {
+	return c.Case.Topology == workload.TopologyExternal || c.Case.Topology == workload.TopologyCluster || c.Case.System.Traits().Stores
 }
 
 // Run runs prepared trials, each in a fresh latencydemo process, and records them. Several run at the same time, and take turns. A

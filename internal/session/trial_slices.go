@@ -164,6 +164,21 @@ func weighSlices(done []Done, caseIndex int) (unfair string, suspect bool) {
 	return unfair, suspect || len(arms) < 2
 }
 
+// needsThoroughSlice reports whether the pair of t must test its slices thoroughly. The first of a case does so, unless another
+// case has the same load for fewer subscribers. The server takes more messages there, and so fills its buffers sooner.
+func needsThoroughSlice(done []Done, t Trial) bool {
+	own := t.GridCase()
+	fillsSooner := func(c workload.PlannedCase) bool {
+		same := func(factor string) bool { return c.Level(factor) == own.Level(factor) }
+		return inSlices(&c) && !c.Scout && c.Case.Fanout < own.Case.Fanout && same("payload") && same("batch")
+	}
+	if t.keepsSlices() || len(slicedPairs(done, t.Case)) == 0 && slices.ContainsFunc(t.Arm.Grid.Cells, fillsSooner) {
+		return false
+	}
+	_, suspect := weighSlices(done, t.Case)
+	return suspect
+}
+
 // SliceObstacle says why a case must not run in slices any longer, given the trials so far, or returns "". It tolerates one
 // biased pair, because any process is busy now and then, but as the first only one that may be chance.
 func SliceObstacle(done []Done, caseIndex int) string { return obstacle(done, caseIndex, pairBias) }

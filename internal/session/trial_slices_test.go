@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -115,6 +117,43 @@ func TestWhichScoutLeavesUnfairSlices(t *testing.T) {
 		}
 		if got := SliceObstacle(done, 0); (got != "") != parallel {
 			t.Errorf("parallel is %t, and the obstacle %q", parallel, got)
+		}
+	}
+}
+
+func TestWhichPairsTestTheirSlicesThoroughly(t *testing.T) {
+	saturating := func(payload, fanout int, scout bool) workload.PlannedCase {
+		c, err := workload.Case{Payload: payload, Batch: 16, Fanout: fanout, Load: workload.LoadSaturate}.Resolve()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return workload.PlannedCase{Case: c, Scout: scout}
+	}
+	cases := &grid.Grid{Cells: []workload.PlannedCase{saturating(4096, 1, false), saturating(4096, 10, false), saturating(256, 10, false), saturating(64, 1, true)}}
+	base, head := &Arm{Name: "base", Grid: cases}, &Arm{Name: "head", Grid: cases}
+	pairOfEach := func(headsShare float64) (done []Done) {
+		for i := range cases.Cells {
+			ofHead := slicedRecord(2)
+			ofHead.Slices.LongRateShare = headsShare
+			done = append(done, Done{Trial: Trial{Arm: base, Slot: Slot{Case: i}}, Record: slicedRecord(1)},
+				Done{Trial: Trial{Arm: head, Slot: Slot{Case: i}}, Record: ofHead})
+		}
+		return done
+	}
+	for name, tt := range map[string]struct {
+		done []Done
+		want []bool
+	}{
+		"the first pair":       {nil, []bool{true, false, true, false}},
+		"after a fair pair":    {pairOfEach(1), []bool{false, false, false, false}},
+		"after a doubtful one": {pairOfEach(0.6), []bool{true, true, true, false}},
+	} {
+		var got []bool
+		for i := range cases.Cells {
+			got = append(got, needsThoroughSlice(tt.done, Trial{Arm: base, Slot: Slot{Case: i}}))
+		}
+		if diff := cmp.Diff(tt.want, got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
 }

@@ -22,7 +22,8 @@ import (
 // turnFlag tells latencydemo its place among concurrent trials: "--turn 1/2" is the first of two.
 const turnFlag = "--turn"
 
-// lingerFlag tells a latencydemo that takes turns by the clock to shut down only when the others have measured.
+// lingerFlag tells a latencydemo that takes turns by the clock to measure only when the others are warm, and to shut down only when
+// they have measured.
 const lingerFlag = "--linger"
 
 // CanTakeTurns reports whether the arms can run their trials of one case of the grid concurrently,
@@ -103,8 +104,7 @@ func (s *Session) placesOf(trials []Trial) ([]place, error) {
 		places[i] = place{flags: []string{turnFlag, fmt.Sprintf("%d/%d", i+1, len(trials))}, leave: func() {}}
 	}
 	if inSlices(trials[0].GridCase()) {
-		_, suspect := weighSlices(s.Done, trials[0].Case)
-		return places, connect(places, slicesFlag, baton.Conductor{Thorough: suspect, Pause: commonRest(s.Done, trials[0].Case)}.Conduct)
+		return places, connect(places, slicesFlag, baton.Conductor{Thorough: needsThoroughSlice(s.Done, trials[0]), Pause: commonRest(s.Done, trials[0].Case)}.Conduct)
 	}
 	if concurrent(trials[0].GridCase()) {
 		return places, connect(places, concurrentFlag, baton.Convene)

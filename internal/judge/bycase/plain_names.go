@@ -86,6 +86,7 @@ var special = []struct{ factor, words string }{
 	{"slow", "slow subscriber"},
 	{"backlog", "backlog of #"},
 	{"burst", "burst of #"},
+	{"link", "link with #"},
 	{"reply", "request and reply"},
 	{"group_size", "groups of #"},
 	{"idle_conns", "# idle clients"},

@@ -24,14 +24,14 @@ func TestBuiltInGate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(grid.Cells) != 18 || !grid.Cells[5].Scout || grid.Cells[4].Scout || !grid.Cells[4].Cost || grid.Cells[3].Cost || grid.Digest == "" {
+	if len(grid.Cells) != 22 || !grid.Cells[5].Scout || grid.Cells[4].Scout || !grid.Cells[4].Cost || grid.Cells[3].Cost || grid.Digest == "" {
 		t.Fatalf("%d cells, digest %q", len(grid.Cells), grid.Digest)
 	}
 	names := map[string]bool{}
 	for _, c := range grid.Cells {
 		names[c.Name] = true
 	}
-	if len(names) != 18 || !names["scout=tail"] || !names["ci-crowded"] || !names["ci-saturate fanout=10"] {
+	if len(names) != 22 || !names["scout=tail"] || !names["ci-crowded"] || !names["ci-saturate fanout=10"] {
 		t.Errorf("names %v", names)
 	}
 	s, err := g.Spec.Resolve()

@@ -41,7 +41,7 @@ func onlyAtFirst(r *runrecord.Record) (extra time.Duration) {
 		return 0
 	}
 	if lead := r.Rates.Lead; lead != nil && lead.ClimbNs != nil {
-		extra = (r.Case.WarmupWatchTime() - workload.MinWarmupTime) / runsize.SlicedWarmupFactor
+		extra = (r.Case.WarmupWatchTime() - workload.BusyWarmupTime) / runsize.SlicedWarmupFactor
 	}
 	return extra + max(0, time.Duration(r.Slices.LongNs)-runsize.LongSlice(time.Duration(optional.OrZero(r.Case.DurationNs)), false))
 }

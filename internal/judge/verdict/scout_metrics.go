@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"felix/internal/judge/pairing"
+	"felix/internal/plan/levels"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 )
@@ -27,9 +28,10 @@ func scoutMetrics(c *runrecord.Case) []runrecord.Metric {
 // LongMetrics are those by which a long case is judged.
 var LongMetrics = []runrecord.Metric{runrecord.Stalls, runrecord.RSSGrowth, runrecord.P50Growth}
 
-// showsTail reports whether the tail is the server's. A closed loop hides stalls, and the bench's other clients make their own.
+// showsTail reports whether the tail is the server's. A closed loop hides stalls, and the bench's other clients and its link make their own.
 func showsTail(c *workload.Case) bool {
-	return c.Load == workload.LoadOpen && c.Subscribers() == 1 && !c.HasCrowd() && len(c.Stall) == 0 && !c.LeavesUnread()
+	undisturbed := !c.HasCrowd() && len(c.Stall) == 0 && c.Link == (levels.Link{})
+	return c.Load == workload.LoadOpen && c.Subscribers() == 1 && undisturbed && !c.LeavesUnread()
 }
 
 // waitsForReplies reports whether nothing is sent until a reply comes. A write that the server holds back, as Nagle's algorithm

@@ -114,7 +114,7 @@ func TestTurn(t *testing.T) {
 	}{
 		{c: workload.Case{Payload: 256}, pair: 4 * time.Second}, // as in analysis/testdata/awake
 		{c: workload.Case{Payload: 256}, sizes: workload.Sizes{Duration: 10 * time.Second}, pair: 11 * time.Second},
-		{c: workload.Case{Payload: 4096, Batch: 16, Load: workload.LoadSaturate}, pair: 4 * time.Second},
+		{c: workload.Case{Payload: 4096, Batch: 16, Load: workload.LoadSaturate}, pair: 2300 * time.Millisecond},
 	} {
 		c, err := tt.c.Resolve()
 		if err != nil {

@@ -12,8 +12,8 @@ import (
 const (
 	// SliceTime is short against the changes of a machine's speed, and long against the time to fill and drain the path.
 	SliceTime = 50 * time.Millisecond
-	// autoSlices gives a trial about one second of its own.
-	autoSlices = 16
+	// autoSlices gives a trial 0.4 s of its own. More would make its pairs steadier, but a verdict no sooner.
+	autoSlices = 8
 	// SlicedWarmupFactor is how much each second of a trial's own time counts in an automatic warm-up. The long slice that
 	// follows warms it up further.
 	SlicedWarmupFactor = 2
@@ -30,12 +30,12 @@ func Slices(duration time.Duration) int {
 // LongSlice returns how long a trial publishes on after its warm-up, without a rest, given its --duration or 0. A thorough one
 // lasts as long as the trial would measure alone, and so fills every buffer that would fill then.
 func LongSlice(duration time.Duration, thorough bool) time.Duration {
-	const shortest, share = 500 * time.Millisecond, 4
+	const usual, share = 200 * time.Millisecond, 10
 	alone := cmp.Or(duration, MinThroughputTime)
 	if thorough {
 		return alone
 	}
-	return min(alone, max(shortest, alone/share))
+	return max(min(usual, alone/2), alone/share)
 }
 
 // CanSlice reports whether trials of c can share the machine in slices. The publishers must learn at once when the last

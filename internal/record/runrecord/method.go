@@ -38,9 +38,11 @@ const (
 	MethodShortRuns
 	// MethodLeadUntilDrop also lets the lead outgrow the assumed queues of a running Felix until a message is missing.
 	MethodLeadUntilDrop
+	// MethodShortTurns also ends trials sooner that take turns with others, which moves their memory as MethodShortRuns did.
+	MethodShortTurns
 
 	// CurrentMethod is that of this code.
-	CurrentMethod = MethodLeadUntilDrop
+	CurrentMethod = MethodShortTurns
 )
 
 // AwakeByLoops is the value of Host.AwakeBy if busy loops ran.
@@ -63,6 +65,7 @@ type Measuring struct {
 	ManyClients  bool // the case is one that MethodFairTurns has changed
 	ShortFlood   bool // it is a flood that MethodShortRuns has shortened
 	ShortLoop    bool // it is a closed loop whose measurement or warm-up MethodShortRuns has shortened by much
+	InTurns      bool // it has shared the machine with other trials
 	AssumedLead  bool // the lead was bound by queues that the bench had to assume
 
 	ServerCPU, ServerMemory Origin
@@ -91,6 +94,7 @@ func (how *Measuring) Add(r *Record) {
 	how.LooseThreads = how.LooseThreads || r.hadLooseThreads()
 	how.ManyClients = how.ManyClients || r.hadManyClients()
 	how.AssumedLead = how.AssumedLead || optional.OrZero(r.Rates.Lead).MostAssumed
+	how.InTurns = how.InTurns || r.Together != nil
 	how.addLength(&r.Case)
 	if slices.ContainsFunc(r.Processes, func(p Process) bool { return p.GOMAXPROCS != nil }) && workload.StartsServer(&r.Case.Case) {
 		how.addServer(r)
@@ -191,6 +195,7 @@ func (how Measuring) Distortion(m Metric) Distortion {
 	case how.Method < MethodFairTurns && how.ManyClients:
 		return DistortedByManyClients
 	case how.Method < MethodShortRuns && (how.ShortFlood || how.ShortLoop) && m.followsMemory(),
+		how.Method < MethodShortTurns && how.InTurns && m.followsMemory(),
 		how.Method < MethodShortRuns && how.ShortFlood && m.Info().Kind == LatencyMetric:
 		return DistortedByLength
 	}

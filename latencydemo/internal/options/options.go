@@ -139,7 +139,7 @@ func (o *Options) declareHiddenFlags(f *pflag.FlagSet) {
 	f.Var(&o.Sizes.Turn, "turn", "publish in turn with other trials that run at the same time")
 	f.BoolVar(&o.Sizes.Turn.Sliced, "slices", false, "with --turn: publish in the slices that the parent hands out")
 	f.BoolVar(&o.Sizes.Turn.Concurrent, "abreast", false, "with --turn: publish all the time, and begin each phase with the others")
-	f.BoolVar(&o.Sizes.Turn.Lingers, "linger", false, "with --turn: shut down only when the others have measured")
+	f.BoolVar(&o.Sizes.Turn.Lingers, "linger", false, "with --turn: wait for the others before and after measuring")
 	f.DurationVar(&canary.Delay, "canary-delay", 0, "wait after the stamp of every publish (latency cases)")
 	f.DurationVar(&canary.Pause, "canary-pause", 0, "wait before the stamp of every publish (latency cases)")
 	f.Float64Var(&canary.Rate, "canary-rate", 0, "most messages/s of all publishers (throughput cases)")

@@ -43,6 +43,11 @@ func (a *concurrent) meetOthers(ctx context.Context) {
 	if a.others == nil {
 		return
 	}
+	if a.turn.Lingers {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, longestLinger)
+		defer cancel()
+	}
 	if _, err := a.others.Next(ctx, true); err != nil {
 		a.leave()
 		if ctx.Err() == nil {
@@ -51,31 +56,18 @@ func (a *concurrent) meetOthers(ctx context.Context) {
 	}
 }
 
-// meetConcurrent is meetOthers for a trial that runs concurrently. It reports whether the trial has met any.
-func (a *concurrent) meetConcurrent(ctx context.Context) bool {
-	if !a.turn.Concurrent {
-		return false
+// meetConcurrent is meetOthers for a trial that runs concurrently.
+func (a *concurrent) meetConcurrent(ctx context.Context) {
+	if a.turn.Concurrent {
+		a.meetOthers(ctx)
 	}
-	a.meetOthers(ctx)
-	return a.others != nil
 }
 
-// lineUp is meetConcurrent before the measurement.
+// lineUp is meetOthers before the measurement.
 func (a *concurrent) lineUp(ctx context.Context) {
-	if a.meetConcurrent(ctx) {
+	if a.meetOthers(ctx); a.turn.Concurrent && a.others != nil {
 		role.Sleep(ctx, time.Duration(a.turn.Number-1)*stagger)
 	}
-}
-
-// linger is meetOthers after the measurement. To shut down and to write the record takes enough CPU time to make the p99 of a trial
-// that still measures.
-func (a *concurrent) linger(ctx context.Context) {
-	if a.turn.Lingers {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, longestLinger)
-		defer cancel()
-	}
-	a.meetOthers(ctx)
 }
 
 func (a *concurrent) leave() {

@@ -11,7 +11,7 @@ import (
 	"felix/latencydemo/internal/trial/runplan"
 )
 
-// A trial that takes turns by the clock waits only after its measurement, and not for ever.
+// A trial that takes turns by the clock waits for the others, but not for ever.
 func TestLinger(t *testing.T) {
 	for otherNeeds, want := range map[time.Duration]time.Duration{time.Second: time.Second, time.Hour: longestLinger} {
 		synctest.Test(t, func(t *testing.T) {
@@ -26,11 +26,8 @@ func TestLinger(t *testing.T) {
 			go func() {
 				began := time.Now()
 				defer first.leave()
-				if first.lineUp(t.Context()); time.Since(began) != 0 {
-					t.Errorf("waited for %v before the measurement", time.Since(began))
-				}
-				if first.linger(t.Context()); time.Since(began) != want {
-					t.Errorf("lingered for %v, want %v", time.Since(began), want)
+				if first.lineUp(t.Context()); time.Since(began) != want {
+					t.Errorf("waited for %v before the measurement, want %v", time.Since(began), want)
 				}
 			}()
 			baton.Convene(lines...)

@@ -168,7 +168,7 @@ func (t *trial) runPhases(ctx context.Context) {
 	t.sides.freezeAll(t.watch.freeze) // stop the CPU accounting, to exclude the cost of shutting down
 	t.sides.ranks.CompareClocks()
 	t.inquiry.afterMeasuring(ctx, time.Duration(log.DrainEnd-log.MeasureStart))
-	t.others.linger(ctx)
+	t.others.meetOthers(ctx) // to shut down takes enough CPU time to make the p99 of a trial that still measures
 }
 
 // mark begins the measurement, and reports whether it could. Nothing may wait once the counters are read.

@@ -51,7 +51,7 @@ type Options struct {
 	Resume     string // directory of the session to continue
 	Markdown   string // file to append the verdict to
 	Verbose    bool   // print all of the verdict
-	explain    bool   // explain a difference even if the gate does not fail
+	explain    bool   // explain any verdict, without a limit of time
 	NoExplain  bool   // do not explain even a failure
 	bisectExit bool   // use the exit codes of git bisect run
 }
@@ -111,7 +111,7 @@ func (o *Options) SharedFlags() *pflag.FlagSet {
 
 	f.DurationVar(&o.Budget, "budget", 0, "limit for the total time; without a verdict by then: inconclusive")
 	f.DurationVar(&o.Timeout, "timeout", 0, "kill a trial after this time (default: 4 x estimate, at least 2m)")
-	f.DurationVar(&o.Cooldown, "cooldown", 200*time.Millisecond, "pause before each trial (in turns: if given)")
+	f.DurationVar(&o.Cooldown, "cooldown", 200*time.Millisecond, "pause before each trial (in turns, or with fresh servers: if given)")
 	f.DurationVar(&o.sentinel, "sentinel", sentinel.DefaultEvery, "time between readings of the machine's speed; 0: none")
 	f.Uint64Var(&o.Seed, "seed", 0, "seed of the random order (default: a new one)")
 
@@ -121,8 +121,8 @@ func (o *Options) SharedFlags() *pflag.FlagSet {
 	f.StringVar(&o.Results, "results", "results", "directory that holds the sessions")
 	f.StringVar(&o.Markdown, "markdown", "", "append the verdict as Markdown to this `FILE`")
 	f.BoolVarP(&o.Verbose, "verbose", "v", false, "print all rows and details of the verdict")
-	f.BoolVar(&o.explain, "explain", false, "say why head differs, even if the gate does not fail")
-	f.BoolVar(&o.NoExplain, "no-explain", false, "only judge; do not say why the gate fails")
+	f.BoolVar(&o.explain, "explain", false, "say why head differs, whatever the verdict and however long it takes")
+	f.BoolVar(&o.NoExplain, "no-explain", false, "only judge; do not say why head differs")
 	o.DefineNoReport(f)
 	f.BoolVar(&o.Calibrate, "calibrate", false, "test the bench first, and mark trials outside its range")
 	f.BoolVar(&o.NoWait, "no-wait", false, "fail if another measurement is running, instead of waiting for it")

@@ -52,17 +52,24 @@ func (o *Options) OwnCase(a *engine.Arm, saturate bool) (*grid.Grid, error) {
 func (o *Options) ShortCase(a *engine.Arm, saturate bool, limits []absolute.Limit) (*grid.Grid, error) {
 	g, err := o.OwnCase(a, saturate)
 	if err == nil {
-		shorten(&g.Cells[0], limits)
-		g.Digest = grid.Digest(g.Cells)
+		shortenAll(g, limits)
 	}
 	return g, err
+}
+
+func shortenAll(g *grid.Grid, limits []absolute.Limit) {
+	for i := range g.Cells {
+		shorten(&g.Cells[i], limits)
+	}
+	g.Digest = grid.Digest(g.Cells)
 }
 
 // The length of a trial of latency, unless the flags set it.
 const (
 	shortestTrial   = time.Second
 	longestTrial    = 10 * time.Second // beyond that, a low rate goes without its p99
-	closedLoopTotal = 3000             // messages
+	closedLoopTotal = 1500             // messages
+	closedLoopMost  = 10_000           // deliveries, unless a p99 needs more
 )
 
 // shorten makes a trial of latency just long enough for its p99, and for the percentiles that have a limit. A comparison gains
@@ -89,6 +96,6 @@ func shorten(planned *workload.PlannedCase, limits []absolute.Limit) {
 	case needed > closedLoopTotal:
 		sizes.Total = int64(needed)
 	default: // unlike a total, this lets a slow server end earlier
-		sizes.MaxDeliveries = closedLoopTotal * int64(cmp.Or(c.Fanout, 1))
+		sizes.MaxDeliveries = min(closedLoopTotal*int64(cmp.Or(c.Fanout, 1)), closedLoopMost)
 	}
 }

@@ -33,7 +33,9 @@ func TestShorten(t *testing.T) {
 		{why: "a low rate", edit: func(c *workload.Case) { c.Rate = 10 }, want: workload.Sizes{Duration: 10 * time.Second}},
 		{why: "a p50 at least", edit: func(c *workload.Case) { c.Rate = 1 }, want: workload.Sizes{Duration: 22 * time.Second}},
 		{why: "a limit", edit: func(c *workload.Case) { c.Rate = 1000 }, limits: []absolute.Limit{far}, want: workload.Sizes{Duration: 11 * time.Second}},
-		{why: "a closed loop", edit: func(c *workload.Case) { c.Fanout = 2 }, want: workload.Sizes{MaxDeliveries: 6000}},
+		{why: "a closed loop", edit: func(c *workload.Case) { c.Fanout = 2 }, want: workload.Sizes{MaxDeliveries: 3000}},
+		{why: "many subscribers", edit: func(c *workload.Case) { c.Fanout = 10 }, want: workload.Sizes{MaxDeliveries: 10_000}},
+		{why: "a limit on a closed loop", edit: func(*workload.Case) {}, limits: []absolute.Limit{far}, want: workload.Sizes{Total: 11_000}},
 		{why: "the user's length", edit: func(c *workload.Case) { c.Rate = 10 }, given: workload.Sizes{Total: 5}, want: workload.Sizes{Total: 5}},
 		{why: "throughput", edit: func(c *workload.Case) { c.Batch = 64 }},
 	} {

@@ -127,8 +127,11 @@ func (p *planner) followsSuspicions() bool {
 	return p.Canary == 0 && len(p.arms) <= 2 && p.opts.Pairs == 0 && p.gate.Pairs == 0
 }
 
-// saturatingGrid is the one with which the default gate measures throughput.
-const saturatingGrid = "ci-saturate"
+// The grids with which the default gate measures throughput and latency.
+const (
+	saturatingGrid = "ci-saturate"
+	latencyGrid    = "ci-latency"
+)
 
 // gridOf returns the cases of the arm: that of the flags, or else those of the gate.
 func (p *planner) gridOf(g *gate.File, a *engine.Arm) (*grid.Grid, error) {
@@ -138,10 +141,14 @@ func (p *planner) gridOf(g *gate.File, a *engine.Arm) (*grid.Grid, error) {
 	// The cases of --repo keep their keys, by which gate files name them.
 	usersServer := a.Commit == "" && (a.Target.Running() || a.Target.Serve != "")
 	return g.Grid(func(name string) (*grid.Grid, error) {
-		return p.opts.FindCases(cmd.Cases{
+		found, err := p.opts.FindCases(cmd.Cases{
 			Target: a.Target, Set: a.Settings, Grid: name, Saturate: usersServer && cmd.IsBuiltIn(name),
 			KeepFloods: true, // for the same reason, and so that arms of different systems get the same load
 		})
+		if err == nil && name == latencyGrid {
+			shortenAll(found, p.Spec.Limits)
+		}
+		return found, err
 	})
 }
 

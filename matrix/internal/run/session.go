@@ -193,13 +193,9 @@ func loadGrid(o *runOptions) (*grid.Grid, error) {
 	return g, o.CheckServer(g, o.target)
 }
 
-// cooldown returns the pause before each trial. Unless the user gives one, there is none if no trial leaves work behind, as it may
-// on a disk, on other machines, or in a server that stays up. A fresh Felix has the same rate and latency without it.
+// cooldown returns the pause before each trial. Unless the user gives one, there is none if no trial leaves work behind.
 func cooldown(o *runOptions, s *store.Session, g *grid.Grid) time.Duration {
-	outlives := func(c workload.PlannedCase) bool {
-		return c.Case.Topology == workload.TopologyExternal || c.Case.Topology == workload.TopologyCluster || c.Case.System.Traits().Stores
-	}
-	leavesWork := s.KeepServer > 1 || slices.ContainsFunc(g.Cells, outlives)
+	leavesWork := s.KeepServer > 1 || slices.ContainsFunc(g.Cells, session.LeavesWork)
 	// In an investigation it would take a third of the time, and both trials of a pair go without.
 	if o.Flags.Changed("cooldown") || leavesWork && g.Investigation == nil {
 		return o.Cooldown

@@ -164,7 +164,7 @@ func TestSliceThatOverruns(t *testing.T) {
 	once := true
 	late, other := autoArm(nil), autoArm(steady(10e6))
 	late.pipe.rate = func(at time.Duration) float64 {
-		if once && at > 2*time.Second {
+		if once && at > time.Second {
 			once = false
 			return 4096 / stall.Seconds()
 		}
@@ -183,7 +183,7 @@ func TestSliceThatOverruns(t *testing.T) {
 // An arm whose messages stop arriving fails alone.
 func TestSlicesOutliveAnArm(t *testing.T) {
 	broken, other := autoArm(steady(10e6)), autoArm(steady(10e6))
-	broken.lose = func(at time.Duration, _ int) bool { return at > 2*time.Second }
+	broken.lose = func(at time.Duration, _ int) bool { return at > time.Second }
 	share(t, broken, other)
 	if broken.err == nil || other.err != nil || other.slices.Count != runsize.Slices(0) {
 		t.Errorf("errors %v and %v after %d slices, want only the first to fail", broken.err, other.err, other.slices.Count)

@@ -85,13 +85,13 @@ func (s *publishers) endWhenWarm(ctx context.Context) {
 }
 
 func (s *publishers) newAutoWarmup() *autoWarmup {
-	// Trials that take turns by the clock must begin to measure together.
+	// Trials that take turns by the clock must begin to measure together. Those that linger also wait for each other before that.
 	byClock := s.plan.Sizes.Turn.ByClock()
 	least, most := workload.WarmupBounds(&s.plan.Case, s.plan.Sizes.Total)
-	if tinyRun := least < s.plan.Case.MinWarmupMessages(); !tinyRun && !byClock {
+	if tinyRun := least < s.plan.Case.MinWarmupMessages(); !tinyRun && (!byClock || s.plan.Sizes.Turn.Lingers) {
 		least = max(least, min(s.messagesToFillLogs(), most))
 	}
-	busy := s.plan.Case.LeastWarmupTime() < workload.MinWarmupTime && s.plan.Sizes.Turn.Of == 0 // turns leave a trial half of the time
+	busy := s.plan.Case.LeastWarmupTime() < workload.MinWarmupTime || s.slicer != nil // whose long slice warms it up further
 	return &autoWarmup{minMessages: least, followsRate: !byClock, busy: busy}
 }
 

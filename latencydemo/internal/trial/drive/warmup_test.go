@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/plan/workload"
 	"felix/internal/small/optional"
 	"felix/internal/testkit/racetest"
@@ -188,6 +190,20 @@ func TestWarmupOfASmallRunIsSmall(t *testing.T) {
 	})
 }
 
+// Otherwise the slower side of a pair would fill more of the server's log while it measures, and seem to allocate more.
+func TestTrialsThatWaitForEachOtherFillTheLog(t *testing.T) {
+	got := map[bool]int64{}
+	for _, lingers := range []bool{false, true} {
+		s := publishers{plan: &runplan.Plan{}}
+		s.plan.Case = workload.Case{Load: workload.LoadClosed, Publishers: 1, Streams: 1, Fanout: 10}
+		s.plan.Traits.LogCapacity, s.plan.Sizes.Turn = 1024, runplan.Turn{Of: 2, Lingers: lingers}
+		got[lingers] = s.newAutoWarmup().minMessages
+	}
+	if diff := cmp.Diff(map[bool]int64{false: 500, true: 1024}, got); diff != "" {
+		t.Errorf("messages of the warm-up, by whether the trial lingers (-want +got):\n%s", diff)
+	}
+}
+
 func TestOnlyABusyPathWithinTheMachineWarmsUpSooner(t *testing.T) {
 	for name, tt := range map[string]struct {
 		c    workload.Case
@@ -199,7 +215,7 @@ func TestOnlyABusyPathWithinTheMachineWarmsUpSooner(t *testing.T) {
 		"a saturating load": {c: workload.Case{Load: workload.LoadSaturate}, want: workload.MinWarmupTime},
 		"a fixed rate":      {c: workload.Case{Load: workload.LoadOpen}, want: workload.MinWarmupTime},
 		"a running server":  {c: workload.Case{Load: workload.LoadClosed, Topology: workload.TopologyExternal}, want: workload.MinWarmupTime},
-		"in turns":          {c: workload.Case{Load: workload.LoadClosed}, turn: runplan.Turn{Of: 2}, want: workload.MinWarmupTime},
+		"in turns":          {c: workload.Case{Load: workload.LoadClosed}, turn: runplan.Turn{Of: 2}, want: workload.BusyWarmupTime},
 	} {
 		s := publishers{plan: &runplan.Plan{}}
 		tt.c.Publishers, tt.c.Streams = 1, 1

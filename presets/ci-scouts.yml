@@ -49,7 +49,12 @@ blocks:
   - why: Publishers that compete for one stream.
     sizes: {warmup: 0, duration: 150ms}
     base: {scout: many-publishers, cpus: apart}
-  - why: What it costs to find a stream.
+  - why: What it costs to find a stream. A connection of Felix for each would take longer to open than the trial measures.
+    when: {felix: true}
+    sizes: {warmup: 0, duration: 150ms}
+    base: {scout: many-streams, cpus: apart, sub_conns: 4}
+  - why: The same for the other systems, most of which have a connection for each subscriber.
+    when: {felix: false}
     sizes: {warmup: 0, duration: 150ms}
     base: {scout: many-streams, cpus: apart}
   - why: Locks, false sharing and lost parallelism, which cost nothing on one CPU. With four cores or more, a gate proves this case.

@@ -31,7 +31,7 @@ func TestBuiltInGate(t *testing.T) {
 	for _, c := range grid.Cells {
 		names[c.Name] = true
 	}
-	if len(names) != 22 || !names["scout=tail"] || !names["ci-crowded"] || !names["ci-saturate fanout=10"] {
+	if len(names) != 22 || !names["scout=tail"] || !names["scout=many-streams"] || !names["ci-crowded"] || !names["ci-saturate fanout=10"] {
 		t.Errorf("names %v", names)
 	}
 	s, err := g.Spec.Resolve()

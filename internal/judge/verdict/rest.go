@@ -39,8 +39,8 @@ func (j *judge) wanted() (cases []string, alone bool) {
 	return needed, false
 }
 
-// mostUrgent returns the cases that go before all others. The one that looks worst goes alone: it needs its pairs whatever the others
-// show, and if it fails, they need none. But the scouts go before a small regression, which one of them may show as a large one.
+// mostUrgent returns the cases that go before all others. The one that is likely to fail soonest goes alone: it needs its pairs whatever
+// the others show, and if it fails, they need none. But the scouts go before a small regression, which one of them may show as a large one.
 func (j *judge) mostUrgent() (cases []string, alone bool) {
 	const large = 3 // pass margins
 	scouts := j.unmeasuredScouts()
@@ -60,10 +60,12 @@ func (j *judge) mostUrgent() (cases []string, alone bool) {
 		margins := r.Harm() / math.Log1p(r.PassMargin)
 		suspect := margins > large || margins > 1 && len(scouts) == 0
 		if e.scouted {
-			suspect = len(scouts) == 0 || !sharesServer(e.paired)
+			suspect = len(scouts) == 0 || margins > large && !sharesServer(e.paired)
 		}
-		if suspect && r.Outcome == Continue && !j.spec.hasWaitedFor(e) && margins > most {
-			worst, most = r.Case, margins
+		nearlyFails := float64(r.PWorseRaw) <= j.spec.Alpha && !j.spec.isExhausted(e)
+		urgency := margins / max(time.Second, e.paired.PairTime()).Seconds()
+		if suspect && r.Outcome == Continue && (nearlyFails || !j.spec.hasWaitedFor(e)) && urgency > most {
+			worst, most = r.Case, urgency
 		}
 	}
 	if worst == "" {

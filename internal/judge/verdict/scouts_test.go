@@ -93,6 +93,44 @@ func TestWhatBecomesOfAScout(t *testing.T) {
 	}
 }
 
+func TestWhichScoutGetsTheNextPair(t *testing.T) {
+	type scout struct {
+		dearer float64
+		pairs  int
+		takes  time.Duration // each of its trials
+	}
+	for name, tt := range map[string]struct {
+		scouts []scout
+		want   []int
+	}{
+		"every load is sampled before a small suspicion": {[]scout{{1.2, 1, time.Second}, {1, 0, time.Second}}, []int{1}},
+		"but not before a large one":                     {[]scout{{2, 1, time.Second}, {1, 0, time.Second}}, []int{0}},
+		"the worse of two":                               {[]scout{{1.2, 1, time.Second}, {1.3, 1, time.Second}}, []int{1}},
+		"the quicker of two":                             {[]scout{{1.2, 1, time.Second}, {1.3, 1, 5 * time.Second}}, []int{0}},
+	} {
+		spec := builtInSpec(t)
+		cases, g := quiet(ratios{}).Cases, addScouts(&spec, len(tt.scouts))
+		for i := range cases {
+			cases[i].Pairs = cases[i].Pairs[:2]
+		}
+		var want []string
+		for i, s := range tt.scouts {
+			c := g.Cases[i]
+			c.Pairs = c.Pairs[1 : 1+s.pairs]
+			for _, p := range c.Pairs {
+				dearer(s.dearer)(p.Head)
+				p.Base.DurationNs, p.Head.DurationNs = int64(s.takes), int64(s.takes)
+			}
+			if cases = append(cases, c); slices.Contains(tt.want, i) {
+				want = append(want, c.Name)
+			}
+		}
+		if diff := cmp.Diff(want, verdict.Next(spec, cases).Wanted); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
 // A lock costs rate and no CPU time.
 func TestScoutOnSeveralCPUs(t *testing.T) {
 	type result struct {

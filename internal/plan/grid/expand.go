@@ -298,8 +298,9 @@ func (b *blockSpec) combinations() []combination {
 func (s *gridSpec) nameCases(cases []expandedCase) {
 	factors := s.differingFactors(cases)
 	if slices.ContainsFunc(cases, func(c expandedCase) bool { return c.Parallel }) {
-		// Waivers and --case select by name, so one such case must not put this machine's CPUs into the names of all.
-		factors = s.withoutNeedless(cases, factors, "cpus")
+		// Waivers and --case select by name, so one such case must not put this machine's CPUs into the names of all. Nor
+		// may the name of a scout depend on the connections that it has with one system.
+		factors = s.withoutNeedless(cases, s.withoutNeedless(cases, factors, "cpus"), "sub_conns")
 	}
 	for i := range cases {
 		cases[i].Name = s.caseName(&cases[i], factors)

@@ -1,6 +1,8 @@
 package build
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -29,6 +31,20 @@ func TestAGivenHashCountsOnlyForItsOwnFile(t *testing.T) {
 		got, err := binarySHA256()
 		if diff := cmp.Diff(want, got); err != nil || diff != "" {
 			t.Errorf("with the hash of %s: error %v (-want +got):\n%s", file, err, diff)
+		}
+	}
+}
+
+func TestHashVariableFollowsItsFile(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "program")
+	for _, content := range []string{"the first", "its replacement"} {
+		if err := os.WriteFile(file, []byte(content), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		got, err := HashVariable(file)
+		want := fmt.Sprintf("%s=%s %x", hashEnv, fileStamp(file), sha256.Sum256([]byte(content)))
+		if diff := cmp.Diff(want, got); err != nil || diff != "" {
+			t.Errorf("%s: error %v (-want +got):\n%s", content, err, diff)
 		}
 	}
 }

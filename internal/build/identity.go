@@ -19,6 +19,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strings"
+	"sync"
 )
 
 // modulePath is the module of this repository.
@@ -261,10 +262,21 @@ const hashEnv = "LATENCYDEMO_SHA256"
 // HashVariable returns the entry of the environment that spares a program the hashing of its own file, which takes longer than its
 // start. It has no effect on another file, or once that one has changed.
 func HashVariable(file string) (string, error) {
-	stamp := fileStamp(file)
+	key := [2]string{file, fileStamp(file)}
+	if entry, known := hashVariables.Load(key); known {
+		return entry.(string), nil
+	}
 	sum, err := FileSHA256(file)
-	return hashEnv + "=" + stamp + " " + sum, err
+	if err != nil {
+		return "", err
+	}
+	entry := hashEnv + "=" + key[1] + " " + sum
+	hashVariables.Store(key, entry)
+	return entry, nil
 }
+
+// hashVariables keeps the results of HashVariable by file and stamp. A session may replace its program by a link to an equal one.
+var hashVariables sync.Map
 
 // fileStamp returns the size of a file and the time of its last change.
 func fileStamp(name string) string {

@@ -17,10 +17,7 @@ const SharedProfileEnv = "LATENCYDEMO_SHARED_PROFILE"
 
 // lessons returns these variables for t, and that of build.HashVariable.
 func (s *Session) lessons(t Trial) (env []string) {
-	if hash, known := s.hashes.Load(t.Arm.Binary); known {
-		env = append(env, hash.(string))
-	} else if hash, err := build.HashVariable(t.Arm.Binary); err == nil { // otherwise the trial says what is wrong
-		s.hashes.Store(t.Arm.Binary, hash)
+	if hash, err := build.HashVariable(t.Arm.Binary); err == nil { // otherwise the trial says what is wrong
 		env = append(env, hash)
 	}
 	if s.File == store.ProfiledFile {

@@ -48,7 +48,6 @@ type Session struct {
 	kept         map[*Arm]*keptServer // the servers that are up, with KeepServer
 	failedChecks []endedTrial         // of RecordCheck, until Start has saved them
 	overruns     sync.Map             // those that the user has been told of
-	hashes       sync.Map             // the result of build.HashVariable, by program
 	lastOrder    int                  // Record.Order of the latest record
 	checkErr     error                // of a check of a server, after which no trial may run
 }

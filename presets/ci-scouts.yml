@@ -46,8 +46,8 @@ blocks:
   - why: What each subscriber of a stream costs.
     sizes: {warmup: 5, duration: 500ms}
     base: {scout: many-subscribers, cpus: apart}
-  - why: Publishers that compete for one stream.
-    sizes: {warmup: 0, duration: 150ms}
+  - why: Publishers that compete for one stream. Their lead takes a moment to open.
+    sizes: {warmup: 300ms, duration: 150ms}
     base: {scout: many-publishers, cpus: apart}
   - why: What it costs to find a stream. A connection of Felix for each would take longer to open than the trial measures.
     when: {felix: true}

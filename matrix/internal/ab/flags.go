@@ -52,7 +52,7 @@ type Options struct {
 	Markdown   string // file to append the verdict to
 	Verbose    bool   // print all of the verdict
 	explain    bool   // explain any verdict, without a limit of time
-	NoExplain  bool   // do not explain even a failure
+	NoExplain  bool   // explain nothing
 	bisectExit bool   // use the exit codes of git bisect run
 }
 
@@ -111,7 +111,7 @@ func (o *Options) SharedFlags() *pflag.FlagSet {
 
 	f.DurationVar(&o.Budget, "budget", 0, "limit for the total time; without a verdict by then: inconclusive")
 	f.DurationVar(&o.Timeout, "timeout", 0, "kill a trial after this time (default: 4 x estimate, at least 2m)")
-	f.DurationVar(&o.Cooldown, "cooldown", 200*time.Millisecond, "pause before each trial (in turns, or with fresh servers: if given)")
+	f.DurationVar(&o.Cooldown, "cooldown", 200*time.Millisecond, "pause before each trial (in turns or storing nothing: if given)")
 	f.DurationVar(&o.sentinel, "sentinel", sentinel.DefaultEvery, "time between readings of the machine's speed; 0: none")
 	f.Uint64Var(&o.Seed, "seed", 0, "seed of the random order (default: a new one)")
 

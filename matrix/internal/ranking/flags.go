@@ -64,7 +64,7 @@ func newFlags(o *options) *pflag.FlagSet {
 	f.IntVar(&o.Pairs, "trials", 0, "trials of each server (default: until the ranks are clear)")
 	f.Var(&o.Within, "within", "go on until each ratio to the best is known this closely, as 2%")
 	f.DurationVar(&o.Budget, "budget", 0, "time for the whole ranking (default: as --dry-run says)")
-	f.DurationVar(&o.Cooldown, "cooldown", 100*time.Millisecond, "pause before each trial (in turns, or with fresh servers: if given)")
+	f.DurationVar(&o.Cooldown, "cooldown", 100*time.Millisecond, "pause before each trial (in turns or storing nothing: if given)")
 	f.StringVar(&o.Resume, "resume", "", "continue the session in this `DIR`; recorded rounds are kept")
 	f.StringVar(&o.Markdown, "markdown", "", "append the ranking as Markdown to this `FILE`")
 	f.BoolVarP(&o.Verbose, "verbose", "v", false, "print all details of the ranking")

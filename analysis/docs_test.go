@@ -52,6 +52,7 @@ func ciYAML(t *testing.T) []string {
 // must exist.
 func TestCIWorkflows(t *testing.T) {
 	type step struct {
+		ID   string            `yaml:"id"`
 		Name string            `yaml:"name"`
 		Uses string            `yaml:"uses"`
 		Run  string            `yaml:"run"`

@@ -18,7 +18,7 @@ import (
 	"felix/internal/testkit/racetest"
 )
 
-// realCase holds the pairs that one case of the default gate has had in a session of matrix aa, outliers included.
+// realCase holds the pairs that one case of the default gate has had in a gate of equal builds, outliers included.
 type realCase struct {
 	Case    workload.Case `json:"case"`
 	Crowded bool          `json:"crowded"`
@@ -154,8 +154,6 @@ func TestResampledGates(t *testing.T) {
 // resampledGates runs the default gate, and returns the shares that fail and that pass.
 func resampledGates(t *testing.T, cases []realCase, worseOf change, gates float64, judge func(verdict.Spec, []pairing.PairedCase) verdict.Verdict) (fail, pass float64) {
 	spec, rng := builtInSpec(t), rand.New(rand.NewPCG(42, 5))
-	// The stored pairs wait for acks only. Unlike that of lone messages, their tail is too noisy to be proved.
-	spec.Guards = append(spec.Guards, verdict.Guard{Metric: runrecord.P99, Where: []string{"load=closed", "fanout=10"}})
 	var resolvedCases []runrecord.Case
 	for _, c := range cases {
 		resolvedCases = append(resolvedCases, pairtest.Resolved(c.Case))
@@ -184,7 +182,7 @@ func resampledGates(t *testing.T, cases []realCase, worseOf change, gates float6
 		}
 		n, took := 0.0, 0.0
 		for k, d := range v.Dropped {
-			n, took = n+float64(d.Pairs), took+float64(1+d.Pairs)*cases[k].Seconds
+			n, took = n+float64(d.Pairs), took+float64(d.Pairs)*cases[k].Seconds
 		}
 		pairs, seconds = append(pairs, n), append(seconds, took)
 	}

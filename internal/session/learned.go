@@ -1,16 +1,25 @@
 package session
 
 import (
+	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"felix/internal/build"
+	"felix/internal/machine/noise"
+	"felix/internal/plan/runsize"
+	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/small/optional"
 )
 
 // ClimbEnv tells a trial for how long the server's rate climbs in a warm-up, if earlier trials have learned that. As a variable,
 // this lesson stays out of the record's command.
 const ClimbEnv = "LATENCYDEMO_WARMUP_CLIMB"
+
+// LeadEnv tells a trial in slices how many bytes its automatic lead needs, if the first pair has shown that.
+const LeadEnv = "LATENCYDEMO_USUAL_LEAD"
 
 // SharedProfileEnv tells a trial that its CPU profile is added to those of other trials, so it need not last longer for samples.
 const SharedProfileEnv = "LATENCYDEMO_SHARED_PROFILE"
@@ -34,7 +43,30 @@ func (s *Session) lessons(t Trial) (env []string) {
 	if known {
 		env = append(env, ClimbEnv+"="+climb.String())
 	}
+	if lead := usualLead(s.Done, t.Case); lead > 0 {
+		env = append(env, LeadEnv+"="+strconv.FormatInt(lead, 10))
+	}
 	return env
+}
+
+// usualLead returns the largest mean lead in the first valid pair of a case in slices, or 0. An automatic lead follows the highest
+// recent rate, and the server's peak of memory follows the lead. That would make equal servers differ by a fifth in a short trial.
+//
+// Many clients get none, because their rate depends on the lead.
+func usualLead(done []Done, caseIndex int) (bytes int64) {
+	for _, pair := range slicedPairs(done, caseIndex) {
+		records := slices.Collect(maps.Values(pair))
+		unfit := func(r *runrecord.Record) bool {
+			return !r.Valid || r.Rates.Lead == nil || runsize.LeadSlack(&r.Case.Case) > runsize.LeastLeadSlack
+		}
+		if !slices.ContainsFunc(records, unfit) {
+			for _, r := range records {
+				bytes = max(bytes, r.Rates.Lead.MeanBytes)
+			}
+			return bytes
+		}
+	}
+	return 0
 }
 
 // climbsNowhere reports whether every arm has been watched for a climb, and none has shown one in any case.
@@ -78,7 +110,7 @@ func longestClimb(done []Done, caseIndex int, arms []*Arm) (longest time.Duratio
 // commonRest returns for how long all trials of a pair in slices rest after their long slices. Without that, only the last is
 // spared a long rest before it measures. Redis trims the buffer of a client that pauses, and then carries a third less, so that
 // the order would decide each pair. A case gets the rest once any two of its concurrent trials have differed by as much as such a
-// mode makes. If a regression or the machine was the cause, the rest only costs its time.
+// mode makes, while the machine was not busy with other work. If a regression was the cause, the rest only costs its time.
 //
 // Redis 7.0 reads 16 KB at a time from a publisher until its query buffer happens to grow, and then 37 to 45 KB. The buffer still
 // grows in some trials after the rest, so such a case needs many pairs, and its rate in slices is mostly the lower one.
@@ -87,7 +119,8 @@ func commonRest(done []Done, caseIndex int) time.Duration {
 	for _, pair := range slicedPairs(done, caseIndex) {
 		var rates []float64
 		for _, r := range pair {
-			if rate := r.Case.ComparedMetrics()[0].Value(r); r.Valid && rate > 0 {
+			busy := optional.OrZero(r.Host.Noise).Grade == string(noise.Contaminated)
+			if rate := r.Case.ComparedMetrics()[0].Value(r); r.Valid && rate > 0 && !busy {
 				rates = append(rates, rate)
 			}
 		}

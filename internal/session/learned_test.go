@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"felix/internal/machine/noise"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
@@ -58,6 +59,13 @@ func TestCommonRestFollowsAnUnevenPair(t *testing.T) {
 		t.Errorf("a rest of %v, although only the machine has changed", rest)
 	}
 	uneven := slices.Concat(pair(0, 920e6, 1450e6), drift)
+	disturbed := pair(0, 920e6, 1450e6)
+	for _, d := range disturbed {
+		d.Record.Host.Noise = &runrecord.Noise{Grade: string(noise.Contaminated)}
+	}
+	if rest := commonRest(disturbed, 0); rest != 0 {
+		t.Errorf("a rest of %v, although other work explains the pair", rest)
+	}
 	if rest, other := commonRest(uneven, 0), commonRest(uneven, 1); rest < 500*time.Millisecond || other != 0 {
 		t.Errorf("rests of %v, and of %v in another case; want one in which Redis trims its buffers, and none", rest, other)
 	}
@@ -88,6 +96,30 @@ func TestALevelStartIsLearnedForAllCases(t *testing.T) {
 	} {
 		s := Session{Config: &Config{Arms: []*Arm{base, head}}, Done: tt.done}
 		if diff := cmp.Diff(tt.want, s.lessons(Trial{Arm: head, Slot: Slot{Case: 1}})); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
+func TestUsualLeadIsThatOfTheFirstValidPair(t *testing.T) {
+	pair := func(index, streams int, valid bool, base, head int64) (trials []Done) {
+		for name, lead := range map[string]int64{"base": base, "head": head} {
+			r := slicedRecord(1)
+			r.Valid, r.Case.Streams, r.Rates.Lead.MeanBytes = valid || name == "base", streams, lead
+			trials = append(trials, Done{Trial: Trial{Arm: &Arm{Name: name}, Pair: index}, Record: r})
+		}
+		return trials
+	}
+	for name, tt := range map[string]struct {
+		done []Done
+		want int64
+	}{
+		"the first pair":           {nil, 0},
+		"the faster side has room": {slices.Concat(pair(1, 1, true, 100, 300), pair(2, 1, true, 50, 900)), 300},
+		"after an invalid pair":    {slices.Concat(pair(1, 1, false, 100, 1), pair(2, 1, true, 200, 150)), 200},
+		"many streams":             {pair(1, 200, true, 100, 300), 0},
+	} {
+		if diff := cmp.Diff(tt.want, usualLead(tt.done, 0)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}

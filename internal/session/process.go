@@ -35,6 +35,7 @@ type Process struct {
 	Env     []string        // the complete environment
 	Timeout time.Duration   // the process group is killed after this long; 0 = no timeout
 	Lost    <-chan struct{} // closed if the broker under test exits; the process is then killed
+	Slack   time.Duration   // the timer slack that it needs, which spares it a restart; 0 = unknown
 	Files   []*os.File      // inherited from descriptor 3 on
 	Stderr  io.Writer       // receives the process's stderr; if nil, stderr goes to Ending.Output
 
@@ -168,7 +169,7 @@ func (p Process) Run(stop cli.Stops) (*Ending, error) {
 		cmd.Env = append(cmd.Env, wantOverruns)
 	}
 	e := &Ending{StartedAt: time.Now()}
-	process, err := subprocess.Start(cmd)
+	process, err := subprocess.StartWithSlack(cmd, p.Slack)
 	if err != nil {
 		return nil, fmt.Errorf("start a trial: %w", err)
 	}

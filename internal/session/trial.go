@@ -104,6 +104,9 @@ func (s *Session) runProcess(t Trial, at place) (endedTrial, error) {
 
 		Progressed: s.followProgress(t),
 	}
+	if len(p.Launch) == 0 {
+		p.Slack = t.GridCase().Case.EffectiveTimerSlack()
+	}
 	var ending *Ending
 	var err error
 	if t.Arm.Broker != nil {

@@ -23,7 +23,7 @@ func checkCrowded(t *testing.T, p plantation) {
 	p.write(filepath.Join(dir, "crowd.yml"), smallCrowd, 0o644)
 	p.write(gate, "cost_grids: [crowd.yml]\nmetrics: [rss]\nlooks: [8, 16]\nmax_dropped: 0.5\n", 0o644)
 	b := brokenHead{
-		name: "crowded", both: "--patterns=false", head: "--leak 500", flags: "--gate " + gate + " --sentinel 0",
+		name: "crowded", both: "--patterns=false", head: "--leak 500", flags: "--gate " + gate + " --sentinel 0 --explain",
 		exits: fails, says: `(?s)RSS.*runs\s+without\s+many\s+subjects`, needs: "churn",
 	}
 	b.check(t, p)

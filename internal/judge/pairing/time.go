@@ -43,7 +43,7 @@ func onlyAtFirst(r *runrecord.Record) (extra time.Duration) {
 	if lead := r.Rates.Lead; lead != nil && lead.ClimbNs != nil {
 		extra = (r.Case.WarmupWatchTime() - workload.BusyWarmupTime) / runsize.SlicedWarmupFactor
 	}
-	return extra + max(0, time.Duration(r.Slices.LongNs)-runsize.LongSlice(time.Duration(optional.OrZero(r.Case.DurationNs)), false))
+	return extra + max(0, time.Duration(r.Slices.LongNs)-runsize.LongSlice(time.Duration(optional.OrZero(r.Case.DurationNs)), false, 0))
 }
 
 // waitInVain returns about how long a trial has waited for something that its server does not tell.

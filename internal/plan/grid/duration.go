@@ -81,7 +81,7 @@ func slicedSeconds(c *workload.PlannedCase) float64 {
 	if c.Sizes.Warmup == nil && c.Sizes.WarmupTime == 0 {
 		warmup /= runsize.SlicedWarmupFactor
 	}
-	return warmup + runsize.LongSlice(c.Sizes.Duration, false).Seconds() + slice*float64(1+runsize.Slices(c.Sizes.Duration))
+	return warmup + runsize.LongSlice(c.Sizes.Duration, false, 0).Seconds() + slice*float64(1+runsize.Slices(c.Sizes.Duration))
 }
 
 // secondsInTurns estimates how long n latency trials measure together. Their limits of time count the turns of all.

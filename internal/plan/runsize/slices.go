@@ -27,15 +27,16 @@ func Slices(duration time.Duration) int {
 	return int((duration-1)/SliceTime) + 1
 }
 
-// LongSlice returns how long a trial publishes on after its warm-up, without a rest, given its --duration or 0. A thorough one
-// lasts as long as the trial would measure alone, and so fills every buffer that would fill then.
-func LongSlice(duration time.Duration, thorough bool) time.Duration {
+// LongSlice returns how long a trial publishes on after its warm-up, without a rest, given its --duration or 0. A thorough one and the
+// warm-up together last as long as the trial would measure alone, and so fill every buffer that would fill then.
+func LongSlice(duration time.Duration, thorough bool, warmup time.Duration) time.Duration {
 	const usual, share = 200 * time.Millisecond, 10
 	alone := cmp.Or(duration, MinThroughputTime)
+	short := max(min(usual, alone/2), alone/share)
 	if thorough {
-		return alone
+		return max(short, alone-warmup)
 	}
-	return max(min(usual, alone/2), alone/share)
+	return short
 }
 
 // CanSlice reports whether trials of c can share the machine in slices. The publishers must learn at once when the last

@@ -2,6 +2,7 @@ package options
 
 import (
 	"io"
+	"strconv"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -156,6 +157,9 @@ func (o *Options) Spec(args []string, stderr io.Writer) runplan.Spec {
 		if climb, err := time.ParseDuration(text); err == nil { // otherwise the trial finds it out
 			sizes.Climb = &climb
 		}
+	}
+	if text, learned := lookupEnv(o.environ, session.LeadEnv); learned {
+		sizes.UsualLead, _ = strconv.ParseInt(text, 10, 64) // with 0, the lead has no such bound
 	}
 	_, sizes.SharesProfile = lookupEnv(o.environ, session.SharedProfileEnv)
 	return runplan.Spec{

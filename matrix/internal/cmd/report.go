@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"github.com/spf13/pflag"
 
@@ -32,13 +33,19 @@ func (c *Console) Report(o *Options, dir string) {
 		c.Log("hint: install it, then run: analysis report " + phrase.Shell(dir))
 		return
 	}
-	for _, step := range [][2]string{{"charts", "charts/index.md"}, {"report", "report.html"}} {
-		command, file := step[0], step[1]
-		if err := builds.RunAnalysis(c.Stops.Hard, io.Discard, command, dir); err != nil {
-			c.Logf("no %s: %v", command, err)
-			continue
+	steps := [...]struct{ command, file string }{{"charts", "charts/index.md"}, {"report", "report.html"}}
+	var errs [len(steps)]error
+	var drawing sync.WaitGroup
+	for i, step := range steps {
+		drawing.Go(func() { errs[i] = builds.RunAnalysis(c.Stops.Hard, io.Discard, step.command, dir) })
+	}
+	drawing.Wait()
+	for i, step := range steps {
+		if errs[i] != nil {
+			c.Logf("no %s: %v", step.command, errs[i])
+		} else {
+			fmt.Fprintf(c.Stderr, "%-10s %s\n", step.command, filepath.Join(dir, step.file))
 		}
-		fmt.Fprintf(c.Stderr, "%-10s %s\n", command, filepath.Join(dir, file))
 	}
 }
 

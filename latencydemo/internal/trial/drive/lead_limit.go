@@ -20,6 +20,7 @@ type leadLimit struct {
 	roundTrip time.Duration // the shortest time from a publish to its report; 0 until the first report
 
 	least, most int64 // the range of bytes
+	usual       int64 // bounds the formula, unless it is 0
 	floor       int64 // what the path has proven to need, whatever the formula says; see leadSearch
 
 	// The highest rates, in bytes/s, of the current period and of the one before.
@@ -102,7 +103,7 @@ func (l *leadLimit) horizon() time.Duration { return 2*l.roundTrip + l.slack }
 // setFloor also brings bytes up to date.
 func (l *leadLimit) setFloor(floor int64) {
 	wanted := max(l.rate, l.rateBefore) * l.horizon().Seconds()
-	l.floor, l.bytes = floor, max(l.least, floor, int64(min(wanted, float64(l.most))))
+	l.floor, l.bytes = floor, max(l.least, floor, int64(min(wanted, float64(l.most), float64(cmp.Or(l.usual, l.most)))))
 }
 
 // hardlyQueued reports whether a batch with this delay found the queues nearly empty.

@@ -57,6 +57,7 @@ func (s *publishers) Attach(z *Slicer) {
 	if s.plan.Case.System == workload.SystemFelix { // a step of the search would show in the peak memory that a gate judges
 		s.lead.searcher = nil
 	}
+	s.lead.limit.usual = s.plan.Sizes.UsualLead
 	s.lead.shut()
 }
 
@@ -125,7 +126,7 @@ func (z *Slicer) longSlice(ctx context.Context) error {
 	z.longCPU = cpuMeter{clock: z.wholePath}
 	z.longCPU.start()
 	before := lead.passedBytes()
-	took, _, err := z.finishSlice(ctx, runsize.LongSlice(sizes.Duration, z.Turns.Thorough()))
+	took, _, err := z.finishSlice(ctx, runsize.LongSlice(sizes.Duration, z.Turns.Thorough(), time.Since(began)))
 	z.longCPU.stop()
 	z.result.LongNs, z.longRate = int64(took), float64(lead.passedBytes()-before)/took.Seconds()
 	lead.settle(int64(z.longRate * longestDrain.Seconds()))

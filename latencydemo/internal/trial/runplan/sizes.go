@@ -35,7 +35,8 @@ type Sizes struct {
 	WatchWindows    bool          // likewise, and the publishers report their congestion windows until then
 	SharesProfile   bool          // its CPU profile is added to those of other trials, and need not be large itself
 
-	Climb *time.Duration // for which the server's rate has climbed in earlier warm-ups; nil = unknown
+	Climb     *time.Duration // for which the server's rate has climbed in earlier warm-ups; nil = unknown
+	UsualLead int64          // bytes that the lead of earlier trials in slices has had; 0 = unknown
 }
 
 // SetFrom copies the user's sizes into z, leaving TraceWrites, Canary and Turn unchanged.

@@ -68,8 +68,8 @@ func shortenAll(g *grid.Grid, limits []absolute.Limit) {
 const (
 	shortestTrial   = time.Second
 	longestTrial    = 10 * time.Second // beyond that, a low rate goes without its p99
-	closedLoopTotal = 1500             // messages
-	closedLoopMost  = 10_000           // deliveries, unless a p99 needs more
+	closedLoopTotal = 2500             // messages; with 1,000, p99 varies so much that a pass takes four times the pairs
+	closedLoopMost  = 25_000           // deliveries, unless a p99 needs more
 )
 
 // shorten makes a trial of latency just long enough for its p99, and for the percentiles that have a limit. A comparison gains

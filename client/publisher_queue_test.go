@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/felix/wire"
+	"felix/internal/testkit/racetest"
 )
 
 // A publishCall is one call of Publish, as its caller has made it or as a broker would count it.
@@ -81,6 +82,7 @@ func (r *wireReader) writeNext(w *worker) {
 // Whatever is published and whenever the worker writes, the broker counts the calls that were made, in their order. That also
 // holds if a reconnect brings other limits while joined frames wait. Each call has an Ack of its own, and returns its budget.
 func TestJoinedFramesAreTheCallsThatWereMade(t *testing.T) {
+	racetest.HeavyButRaced(t)
 	var calls, frames uint64
 	for seed := range uint64(200) {
 		rng := rand.New(rand.NewPCG(seed, 1))

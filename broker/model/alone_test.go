@@ -15,7 +15,10 @@ import (
 // The rule: a subscriber that keeps up gets exactly what it would get without the others, unless block was asked for, and each is
 // told of all that it has missed. The flows are light enough that, alone, it would get every message, and at once.
 
-func TestSubscriberShedsAlone(t *testing.T) { runScenes(t, 4) }
+func TestSubscriberShedsAlone(t *testing.T) {
+	racetest.HeavyButRaced(t)
+	runScenes(t, 4)
+}
 
 func TestSubscriberShedsAloneAtLength(t *testing.T) {
 	racetest.Only(t, racetest.Simulations)

@@ -24,7 +24,10 @@ import (
 	"felix/internal/testkit/racetest"
 )
 
-func TestDeliveriesResumeInTime(t *testing.T) { runTroubles(t, len(troubles)) }
+func TestDeliveriesResumeInTime(t *testing.T) {
+	racetest.HeavyButRaced(t)
+	runTroubles(t, len(troubles))
+}
 
 func TestDeliveriesResumeInTimeAtLength(t *testing.T) {
 	racetest.Only(t, racetest.Simulations)

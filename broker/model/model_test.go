@@ -23,7 +23,10 @@ import (
 	"felix/internal/testkit/racetest"
 )
 
-func TestNothingIsLostInSilence(t *testing.T) { runSeeds(t, 16) }
+func TestNothingIsLostInSilence(t *testing.T) {
+	racetest.HeavyButRaced(t)
+	runSeeds(t, 16)
+}
 
 func TestNothingIsLostInSilenceAtLength(t *testing.T) {
 	racetest.Only(t, racetest.Simulations)

@@ -23,7 +23,10 @@ import (
 	"felix/internal/testkit/racetest"
 )
 
-func TestReplacingAConnectionIsFree(t *testing.T) { runReplacements(t, 12) }
+func TestReplacingAConnectionIsFree(t *testing.T) {
+	racetest.HeavyButRaced(t)
+	runReplacements(t, 12)
+}
 
 func TestReplacingAConnectionIsFreeAtLength(t *testing.T) {
 	racetest.Only(t, racetest.Simulations)

@@ -2,6 +2,7 @@ package service_test
 
 import (
 	"runtime"
+	"sync"
 	"testing"
 	"time"
 
@@ -27,8 +28,11 @@ func TestIdleConnectionsTakeAllThreads(t *testing.T) {
 	o, token := newOptions(t)
 	s, ready := start(t, o)
 	const crowd = 260
+	var closing sync.WaitGroup
+	defer closing.Wait()
 	for range crowd {
-		dial(t, s, ready, token, nil)
+		c := dial(t, s, ready, token, nil)
+		defer closing.Go(func() { c.Close(ended()) }) // one after the other, their sockets would linger for half a minute
 	}
 	all := runtime.GOMAXPROCS(0)
 	defer s.AdaptThreads()()

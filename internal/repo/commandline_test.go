@@ -18,6 +18,7 @@ import (
 
 // Every help of every command fits a screen.
 func TestHelpFitsAScreen(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	bin := builtPrograms(t)
 	commands := [][]string{{"brokerd"}, {"brokerd", "token"}}

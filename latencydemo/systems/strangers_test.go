@@ -81,6 +81,7 @@ func strangerOfMQTT(t *testing.T, s *runplan.Spec, payload []byte) error {
 }
 
 func TestStrangersOnFelix(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	systemtest.Cross(t, workload.SystemFelix, systemtest.Shared(felixHabit("shared", "ack_on_commit=true"), strangerOfFelix)...)
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"felix/internal/testkit/racetest"
 )
 
 // How a connection with heartbeats has fared, as one end sees it.
@@ -49,6 +51,7 @@ func sendEvery(t *testing.T, c *Conn, pause time.Duration, size, count int) {
 }
 
 func TestHeartbeatsEndOnlyWhatIsDead(t *testing.T) {
+	racetest.HeavyButRaced(t)
 	const ms, all, endless = time.Millisecond, simMTU, 1 << 30
 	for name, tt := range map[string]struct {
 		limit       int64 // of the packets that the sender gets through

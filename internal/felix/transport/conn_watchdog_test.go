@@ -18,6 +18,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/quic-go/quic-go"
+
+	"felix/internal/testkit/racetest"
 )
 
 // narrowPair returns two connected ends. After narrow is set, the path carries only small packets.
@@ -87,6 +89,7 @@ func simulatedPairThrough(t *testing.T, cfg Config, latency time.Duration, wrap 
 // quic-go never returns to smaller packets. Keep-alive packets once kept such a connection open forever, while its
 // writer made no progress.
 func TestBlackHoleEndsTheConnection(t *testing.T) {
+	racetest.HeavyButRaced(t)
 	large := Config{PacketSize: simMTU, KeepAlive: 200 * time.Millisecond, ProgressTimeout: time.Second}
 	t.Run("packets that began large", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {

@@ -24,6 +24,7 @@ import (
 	"felix/internal/show/verdicts"
 	"felix/internal/testkit/displaytest"
 	"felix/internal/testkit/pairtest"
+	"felix/internal/testkit/racetest"
 )
 
 // passOf returns a pass with four metrics in each case, an improvement, a limit and many notes.
@@ -170,6 +171,7 @@ func numbered(n int, format string) (cases []string) {
 }
 
 func TestScreenLimits(t *testing.T) {
+	racetest.Heavy(t)
 	long := strings.Repeat("x", 250)
 	for name, cases := range map[string][]string{
 		"default":       defaultCases,

@@ -16,3 +16,11 @@ func Heavy(t testing.TB) {
 		Elsewhere(t, "heavy: set "+AllEnv+"=1 to run it")
 	}
 }
+
+// HeavyButRaced is Heavy for a test that the race step of .ci/run needs, which runs no other heavy test.
+func HeavyButRaced(t testing.TB) {
+	t.Helper()
+	if !Enabled {
+		Heavy(t)
+	}
+}

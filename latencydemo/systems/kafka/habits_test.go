@@ -80,6 +80,7 @@ func hangsUp(c *kfake.Cluster) {
 }
 
 func TestAwkwardServers(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	fixedSegments := answers(kmsg.CreateTopics, kerr.PolicyViolation, always) // Amazon MSK Serverless takes no segment.bytes
 	fixedSegments.When = func(r kmsg.Request) bool {

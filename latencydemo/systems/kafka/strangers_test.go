@@ -6,11 +6,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/systems/internal/systemtest"
 )
 
 func TestStrangersOnATopic(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	stranger := func(t *testing.T, s *runplan.Spec, payload []byte) error {
 		c, err := kgo.NewClient(kgo.SeedBrokers(s.External.Addr), kgo.RecordPartitioner(kgo.ManualPartitioner()))

@@ -35,6 +35,7 @@ func (h habits) crossed(name, qos string) systemtest.Habit {
 }
 
 func TestMQTTHabits(t *testing.T) {
+	racetest.Heavy(t)
 	all := habits{
 		resend: true, resendAnew: true, retained: true, chatty: true, split: true, lateAcks: true, lag: 30 * time.Millisecond,
 		receiveMaximum: 2, packetSize: 1 << 17, keepAlive: 1,

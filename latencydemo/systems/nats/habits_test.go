@@ -21,6 +21,7 @@ func habit(name string, turnOn func(*awkward)) systemtest.Habit {
 }
 
 func TestAwkwardServerIsNotBlamed(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	const limit = 4096
 	roomy := habit("limit of an account", func(s *awkward) { s.accountPayload = limit })

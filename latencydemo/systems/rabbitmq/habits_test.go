@@ -10,6 +10,7 @@ import (
 )
 
 func TestAwkwardServers(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	habit := func(name string, h habits, edit func(*workload.Case)) systemtest.Habit {
 		if h.product == "" {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -40,7 +41,9 @@ func noteAnalysis(b *bench) (calls func() string) {
 	b.env = append(b.env, cmd.NoReportEnv+"=", "FAKE_STATE="+state)
 	return func() string {
 		text, _ := os.ReadFile(filepath.Join(state, "analysis")) // missing if there was no call
-		return string(text)
+		calls := slices.Collect(strings.Lines(string(text)))
+		slices.Sort(calls[max(0, len(calls)-2):]) // the charts and the report are made at the same time
+		return strings.Join(calls, "")
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/testkit/pairtest"
+	"felix/internal/testkit/racetest"
 )
 
 // readRealSessions returns the sessions of a file in testdata, in the order in which they ran. The label of each is its neighbour.
@@ -57,6 +58,7 @@ func readRealSessions(t *testing.T, system string) (unchanged, planted []compare
 // Beside a second bench on the same processors, the pairs of Felix scatter by 10 to 25 %, and ten of them cannot show 10 %. So
 // the plant need not be found in those sessions, but they count for the false alarms.
 func TestCompareRealSessionsBesideABase(t *testing.T) {
+	racetest.Heavy(t)
 	var alarms, equal int
 	for _, system := range []string{"felix", "nats"} {
 		unchanged, planted := readRealSessions(t, system)

@@ -17,6 +17,7 @@ import (
 	"felix/internal/record/store"
 	"felix/internal/show/display"
 	"felix/internal/testkit/pairtest"
+	"felix/internal/testkit/racetest"
 )
 
 // night is a session of matrix ab. Its label is n1, n2 and so on, and its head is the commit of that number.
@@ -71,6 +72,7 @@ func (n night) write(t *testing.T, day int) {
 }
 
 func TestSessionsBesideABase(t *testing.T) {
+	racetest.Heavy(t)
 	const (
 		judge   = "history --fail-on 8%"
 		seventh = "in one step from 60941600f n6 to 70941600f n7"

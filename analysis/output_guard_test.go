@@ -14,6 +14,7 @@ import (
 
 	"felix/internal/plan/workload"
 	"felix/internal/record/store"
+	"felix/internal/testkit/racetest"
 )
 
 // checksums returns those of all files below the working directory.
@@ -36,6 +37,7 @@ func checksums(t *testing.T) map[string][sha256.Size]byte {
 
 // The page of a comparison replaced the report of its first session. Each command here must keep all that the earlier ones wrote.
 func TestNoOutputReplacesAFileOfAnotherMeaning(t *testing.T) {
+	racetest.Heavy(t)
 	t.Chdir(t.TempDir())
 	must := func(err error) {
 		t.Helper()

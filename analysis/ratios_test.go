@@ -15,6 +15,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/testkit/racetest"
 )
 
 // writeMap writes an A/B session of 16 rates and two loops, in which base is head after change. Head is faster at 64 B and
@@ -81,6 +82,7 @@ func writeMap(t *testing.T, invalid int, change func(*workload.Case)) (dir strin
 func toNATS(c *workload.Case) { c.System = workload.SystemNATS }
 
 func TestChartOfRatios(t *testing.T) {
+	racetest.Heavy(t)
 	out := t.TempDir()
 	_, pictures := drawn(t, out, "charts", writeMap(t, 15, toNATS), "--out", out, "--run", "none")
 	text := textOf(pictures["comparison.svg"])

@@ -169,6 +169,7 @@ func TestUnreadReplaysLeaveRoom(t *testing.T) {
 
 // The reader begins after the ring has been replaced twice.
 func TestUnreadReplayAndPublishers(t *testing.T) {
+	racetest.HeavyButRaced(t)
 	const ring, size = 100, 50_000
 	for _, tt := range []struct {
 		name                   string

@@ -7,11 +7,13 @@ import (
 	"syscall"
 	"testing"
 
+	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/exit"
 )
 
 // Without a terminal, and before the first trial. The trials of a series do not repeat it.
 func TestLongRunIsAnnouncedOnce(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	s := start(t, "--rate", "0.1", "--repeat", "2", "--topology", "split")
 	s.waitForRole(t, "broker", 0)

@@ -111,6 +111,7 @@ func TestCommandsGetTheKernelsTimerSlack(t *testing.T) {
 }
 
 func TestSetupThatFails(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	needPrograms(t, "redis-server")
 	for _, tt := range []struct {

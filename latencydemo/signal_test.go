@@ -392,6 +392,7 @@ func TestEveryInterruptedRunIsRecorded(t *testing.T) {
 
 // A second Ctrl-C ends a long drain at once.
 func TestSecondCtrlCQuitsAtOnce(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "record.jsonl")
 	s := start(t, "--warmup", "0", "--duration", "60s", "--idle-timeout", "60s", "--topology", "split", "--json", file)
@@ -437,6 +438,7 @@ func TestSecondCtrlCQuitsAtOnce(t *testing.T) {
 // In "latencydemo ... 2>&1 | tee log", Ctrl-C ends tee at once. The run must still drain and leave a record. Once, its next
 // line on stderr ended it.
 func TestInterruptedRunOutlivesItsReader(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "record.jsonl")
 	s := start(t, "--topology", "split", "--warmup", "0", "--duration", "60s", "--json", file)

@@ -113,6 +113,7 @@ func TestGateInAShallowDetachedClone(t *testing.T) {
 }
 
 func TestRunEndsWithAComparison(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t)
 	var ids []string

@@ -93,6 +93,7 @@ func TestABExplains(t *testing.T) {
 
 // A gate that fails after a few pairs once left its explanation too few to tell anything.
 func TestExplanationGetsItsOwnPairs(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=head:slow")
 	code, stdout, stderr := b.ab("ab", append(twoBinaries(b), "--gate", b.gateFile(oneCell+noLooks), "-v", "--explain")...)
@@ -104,6 +105,7 @@ func TestExplanationGetsItsOwnPairs(t *testing.T) {
 
 // The verdict does not wait for its cause, and the two fit on a screen.
 func TestCauseFollowsTheVerdict(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=head:slow")
 	dir := filepath.Join(b.dir, "s")
@@ -150,6 +152,7 @@ func TestWhichVerdictsAreExplained(t *testing.T) {
 
 // The cause of more allocations was "the server allocates more memory", and nothing took the heap profiles that it asked for.
 func TestAllocationsGetHeapProfiles(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=all:allocate head:waste")
 	code, stdout, stderr := b.ab("ab", append(twoBinaries(b), "--gate", b.gateFile(oneCell+"memory: true\n"))...)

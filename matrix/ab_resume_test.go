@@ -128,6 +128,7 @@ func (b *bench) stoppedCanary(args ...string) {
 }
 
 func TestABResumeRefuses(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	dir := filepath.Join(b.dir, "s")

@@ -265,6 +265,7 @@ func TestABBudget(t *testing.T) {
 
 // Ctrl-C lets the running trial drain. Then the recorded pairs are judged. Here there is only one.
 func TestABInterrupted(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=head:wait")
 	dir := filepath.Join(b.dir, "s")
@@ -464,6 +465,7 @@ func TestABBuildsCommits(t *testing.T) {
 
 // The gate must fail if head follows only half of the rate.
 func TestABJudgesCapacity(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=head:slow")
 	code, stdout, stderr := b.ab("ab", "--gate", b.gateFile(""), "--grid", "ci-capacity", "--only", "fanout=1",

@@ -88,6 +88,7 @@ func TestBisect(t *testing.T) {
 }
 
 func TestBisectRefuses(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	gateName := b.gateFile(oneCell)

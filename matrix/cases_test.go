@@ -162,6 +162,7 @@ func TestComparisonKeepsTheFloodOfTheFlags(t *testing.T) {
 
 // A grid is checked against the server that it measures, and not against Felix first.
 func TestGridForAnotherSystem(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t)
 	grid := b.file("g.yml", "why: a test\nblocks:\n  - factors: {system.qos: [0, 1], group_size: [1, 2], subjects: [0, 4]}\n")

@@ -52,6 +52,7 @@ func TestARefusedCaseIsLeftOut(t *testing.T) {
 }
 
 func TestAnUndersizedCaseIsLeftOut(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	const brief = " --rate max --duration 1s"
 	for _, tt := range []struct {

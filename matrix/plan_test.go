@@ -7,9 +7,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"felix/internal/testkit/racetest"
 )
 
 func TestADryRunForeseesTheSession(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	bin := filepath.Join(b.dir, "latencydemo") // only under this name does the fake tell its guarantees

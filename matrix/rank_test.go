@@ -59,6 +59,7 @@ func (b *bench) wantRanks(want string) (trials map[string]int) {
 
 // Servers that fail come last and get few trials, and the others are ranked. A password is stored nowhere.
 func TestRankGoesOnWithoutFailedServers(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=head:refuse")
 	printed := b.want(1, `round 1 of the case: crashes FAILED: crash, fast p50 \S+ us, slow p50`, b.rank(
@@ -84,6 +85,7 @@ func TestRankGoesOnWithoutFailedServers(t *testing.T) {
 
 // The bench does not see why a running server is gone between two trials, so it must not call that server faulty.
 func TestRankDoesNotBlameAServerThatIsNotReached(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=head:vanish")
 	b.want(1, `far has no rank, because it could not be measured`, b.rank(b.server("fast", "fast"), "far=redis://"+fakeHeadAddr, "--rate", "1000")...)
@@ -172,6 +174,7 @@ func TestPlansOfOneCase(t *testing.T) {
 
 // The progress of a comparison of two systems must not call both by the name of one.
 func TestABNamesBothSystems(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	_, _, stderr := b.ab("ab", "--base-target", "redis://127.0.0.1:1", "--head-target", "nats://"+fakeHeadAddr, "--bin", executable(t),

@@ -29,6 +29,7 @@ func (b *bench) claimed(dir string) *claim.Claim {
 }
 
 func TestReproduce(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	dir := filepath.Join(b.dir, "s")

@@ -90,6 +90,7 @@ func waitGone(pid int) error {
 }
 
 func TestFailedTrials(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	for _, tt := range []struct {
 		fake  string
@@ -329,6 +330,7 @@ func TestDoubtsReachTheUser(t *testing.T) {
 
 // With --launch, a command starts every trial, and gives the token to all machines. --resume starts the rest in the same way.
 func TestRunLaunch(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t)
 	launcher, log := filepath.Join(b.dir, "launcher"), filepath.Join(b.dir, "log")
@@ -369,6 +371,7 @@ func TestRunLaunch(t *testing.T) {
 
 // session.json does not hold the secret of --launch, so --resume needs the flag again.
 func TestRunLaunchWithSecret(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t)
 	dir := filepath.Join(b.dir, "s")

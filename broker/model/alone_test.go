@@ -35,6 +35,7 @@ func runScenes(t *testing.T, seeds uint64) {
 
 // Each of these scenes has once broken the rule. Messages, windows and limits are scaled down together.
 func TestSubscriberShedsAloneInKnownScenes(t *testing.T) {
+	racetest.HeavyButRaced(t)
 	idle := flow{size: 8, every: 100 * time.Millisecond, burst: 1}
 	for name, s := range map[string]scene{
 		"a process with 200 subscriptions is killed": {

@@ -137,6 +137,7 @@ func (w renamer) Write(b []byte) (int, error) {
 }
 
 func TestDeliveryUnderAnotherName(t *testing.T) {
+	racetest.Heavy(t)
 	forLeanClients(t, workload.Case{}, func(l leanClients) {
 		proxy, err := net.Listen("tcp", "127.0.0.1:0")
 		l.must(err)

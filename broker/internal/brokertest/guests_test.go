@@ -274,6 +274,7 @@ func TestRepeatedWarnings(t *testing.T) {
 
 // The default limits must leave room for a bench with fanout 500, whose clients all connect from one address.
 func TestDefaultsAdmitFanout500(t *testing.T) {
+	racetest.HeavyButRaced(t)
 	racetest.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		const clients = 500 + 1

@@ -13,6 +13,7 @@ import (
 	"felix/broker"
 	"felix/internal/felix/transport"
 	"felix/internal/felix/wire"
+	"felix/internal/testkit/racetest"
 )
 
 // TestIngressExactness publishes at random in every mode, with limits that are too small, to
@@ -20,6 +21,7 @@ import (
 // accepted + rejected + dropped must hold. Each acked request must get one reply, in order. At the
 // end nothing may be held.
 func TestIngressExactness(t *testing.T) {
+	racetest.HeavyButRaced(t)
 	for seed := range uint64(10) {
 		rng := rand.New(rand.NewPCG(seed, 7))
 		cfg := broker.Config{

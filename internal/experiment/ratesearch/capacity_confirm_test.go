@@ -14,6 +14,7 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
 	"felix/internal/testkit/casetest"
+	"felix/internal/testkit/racetest"
 )
 
 // timedSearch runs a search whose trials take a second more than they publish, on one machine for each kind of trial.
@@ -57,6 +58,7 @@ func timedSearch(t *testing.T, given workload.Sizes, short, long machine, budget
 // A server that kept the promise for 1.5 s at a rate that it could not sustain got that rate as its capacity, with an interval
 // that left the true one out.
 func TestLongerTrialConfirmsCapacity(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	const searches = 40
 	for name, tt := range map[string]struct {

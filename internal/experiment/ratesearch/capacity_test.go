@@ -12,6 +12,7 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
 	_ "felix/internal/testkit/hermetic"
+	"felix/internal/testkit/racetest"
 )
 
 func testArm() *session.Arm {
@@ -126,6 +127,7 @@ func TestCapacity(t *testing.T) {
 // A virtual machine stood still for 100 ms in most trials. That counted as 3 % of noise, so the trials that it spoiled counted
 // almost fully. The search found 7420 messages/s [7420, 7630] for a system that carried 9000.
 func TestCapacityOnMachineThatPauses(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	const searches = 200
 	near, covered := 0, 0

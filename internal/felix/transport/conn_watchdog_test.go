@@ -403,6 +403,7 @@ func (c lossyConn) WriteTo(b []byte, to net.Addr) (int, error) {
 }
 
 func TestHeavyLossIsNoBlackHole(t *testing.T) {
+	racetest.HeavyButRaced(t)
 	for seed := range uint64(10) {
 		synctest.Test(t, func(t *testing.T) {
 			r, percent := rand.New(rand.NewPCG(seed, 1)), new(atomic.Int64)

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"felix/internal/testkit/racetest"
 )
 
 // sent is one system call of a merger.
@@ -106,6 +108,7 @@ func TestMergeJoinsWhatFits(t *testing.T) {
 
 // Several goroutines write at once. Every datagram must be sent exactly once and unchanged, in order for each address.
 func TestMergeLosesNothing(t *testing.T) {
+	racetest.HeavyButRaced(t)
 	c := &calls{t: t}
 	m := &merger{send: c.send, segmented: always}
 	var wg sync.WaitGroup

@@ -183,6 +183,7 @@ func (l tail) set(r *runrecord.Record) {
 
 // A stall of the machine gives both sides the tail that head has anyway.
 func TestStallOfTheMachineClearsNoTail(t *testing.T) {
+	racetest.Heavy(t)
 	const all = verdict.DefaultMaxPairs
 	type pair struct{ base, head tail }
 	type result struct {

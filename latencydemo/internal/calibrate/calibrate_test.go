@@ -14,6 +14,7 @@ import (
 
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/exit"
 	"felix/latencydemo/internal/trial/runplan"
 )
@@ -120,6 +121,7 @@ func TestInexactBenchIsNotTrusted(t *testing.T) {
 // With --canary-delay, every stamp is 200 us older than its message. A busy machine can only add to that, so the
 // calibration must notice. Counts are exact at any speed.
 func TestRealTrials(t *testing.T) {
+	racetest.HeavyButRaced(t)
 	counts := []string{"lost", "duplicate", "reordered"}
 	defer func(all func() []plannedCheck) { calibrationChecks = all }(calibrationChecks)
 	calibrationChecks = func() []plannedCheck {

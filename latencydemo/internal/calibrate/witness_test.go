@@ -14,6 +14,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/exit"
 )
 
@@ -102,6 +103,7 @@ func TestInterruptedWitnessGivesNoVerdict(t *testing.T) {
 
 // A busy machine may make a trial invalid, but the bench's driver must understand the small server.
 func TestRealPair(t *testing.T) {
+	racetest.HeavyButRaced(t)
 	job := witnessJob
 	job.Interval, job.Warmup, job.Messages = 5*time.Millisecond, 5, 40
 	next, stop := iter.Pull2(pairsOf(job)(t.Context()))

@@ -31,6 +31,7 @@ func soak(d time.Duration, c workload.Case) runplan.Spec {
 }
 
 func TestLongRunGoesOnAfterEachOutage(t *testing.T) {
+	racetest.HeavyButRaced(t)
 	steps := workload.RateProfile{{Rate: 20, Length: 4 * time.Second}, {Rate: 40, Length: time.Second}}
 	for name, c := range map[string]workload.Case{
 		"even": {Rate: 20}, "steps": {RateProfile: steps}, "many": {Rate: 40, Publishers: 2, Fanout: 2}, "alone": {Rate: 20, NoSubscribers: true},
@@ -159,6 +160,7 @@ func compareOutagesWithGaps(t *testing.T, m *trialtest.Machine, seed uint64) {
 // The broker cannot tell a forgotten subscriber from a slow one before its idle timeout. If it may drop nothing, the stream stands
 // still from when that subscriber's queue is full. That is a gap in the deliveries, and so an outage.
 func TestForgottenSubscriberHoldsALosslessStream(t *testing.T) {
+	racetest.HeavyButRaced(t)
 	type outage struct{ CutOff, Ended bool }
 	for policy, want := range map[workload.LossPolicy][]outage{
 		workload.PolicyLossless:   {{CutOff: true, Ended: true}, {Ended: true}},
@@ -276,6 +278,7 @@ func TestRunThatEndsAtACutSaysWhenAndWhy(t *testing.T) {
 
 // The fault's command returns at once. The first cut, of 6 s, is its effect, and the second lasts for 12 s.
 func TestCutAfterAPlannedFault(t *testing.T) {
+	racetest.HeavyButRaced(t)
 	const s = time.Second
 	type result struct {
 		Outages         int

@@ -15,6 +15,7 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/session"
+	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/trial"
 	"felix/latencydemo/internal/trial/trialtest"
 )
@@ -136,6 +137,7 @@ func TestSearchTellsAPauseFromAGrowingQueue(t *testing.T) {
 // A subscriber that reads 400 kB/s can follow 400 messages of 1,000 bytes a second. The search must find that within its
 // budget, although the machine pauses at the end of every trial.
 func TestSearchFindsTheRate(t *testing.T) {
+	racetest.HeavyButRaced(t)
 	simulated(t, func(t *testing.T, m *trialtest.Machine) {
 		const capacity, budget = 400, time.Minute
 		objective := ratesearch.Objective{Metric: runrecord.P50, Limit: 20 * time.Second}

@@ -49,6 +49,7 @@ func TestHabitsOfSoundServers(t *testing.T) {
 
 // The crossing proves nothing unless it can fail.
 func TestCrossingCatchesABrokenServer(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	doubles := awkward{tamper: func(m message) []message { return []message{m, m} }}
 	failures := systemtest.Failures(t, workload.SystemRedis, systemtest.Habit{Name: "doubles", Start: doubles.start})
@@ -67,6 +68,7 @@ func TestCrossingCatchesABrokenServer(t *testing.T) {
 }
 
 func TestWrongChannelIsMisaddressed(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	renaming := func(part string) func(*testing.T) string {
 		return awkward{tamper: func(m message) []message {

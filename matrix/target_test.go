@@ -155,7 +155,7 @@ func twoRunningServers(t *testing.T, bin, system string) {
 		head.URL, head.CAFile, servertest.User))
 	flags := b.shortGate()
 	b.file("gate.yml", shortGateFile+"alpha: 0.5\nmax_dropped: 0.9\n") // on a busy machine, the bench's own delays drop pairs
-	printed := b.want(0, `after 6 pairs(?s:.*)about these deployments`,
+	printed := b.want(0, `about these deployments(?s:.*)after 6 pairs`,
 		slices.Concat([]string{"ab", "--bin", bin, "--base-target", baseFile, "--head-target", headFile}, flags)...)
 	dir := filepath.Join(b.dir, "s")
 	records, _ := b.records(dir)
@@ -242,8 +242,9 @@ func keptServers(t *testing.T, bin string) {
 	b.env = append(b.env, "PATH="+filepath.Dir(nats)+":"+os.Getenv("PATH"))
 	grid := b.file("g.yml", "why: a test\ntrials: 3\n"+shortSizes+"blocks:\n- factors: {system: [felix, jetstream, redis]}\n")
 	dir := filepath.Join(b.dir, "s")
-	b.want(0, `(?s)blocks: trials that shared a server.*; 2 share a server process and count as one`,
-		"run", "--cooldown", "0", "--bin", bin, "--grid", grid, "--session-dir", dir, "--keep-server", "2")
+	run := []string{"run", "--cooldown", "0", "--bin", bin, "--grid", grid, "--session-dir", dir, "--keep-server", "2"}
+	b.want(0, `; 2 share a server process and count as one`, append(run, "--dry-run")...)
+	b.want(0, `blocks: trials that shared a server`, run...)
 	records, _ := b.records(dir)
 	records = slices.DeleteFunc(records, func(r *runrecord.Record) bool {
 		return r.Case.System.String() == "felix" && r.ServerID == ""
@@ -261,8 +262,9 @@ func keptInPairs(t *testing.T, bin string) {
 	b.file("password", servertest.Password)
 	target := b.file("t.yml", "system: redis\ntoken: password\nbuild: echo built >>builds\n"+
 		"serve: redis-server --bind 127.0.0.1 --port {port} --save '' --requirepass "+servertest.Password+"\n")
-	printed := b.want(0, `\] +5\n(?s:.*)stay up for 2 pairs, which count as one, so n is at most 5`,
-		slices.Concat([]string{"aa", "--bin", bin, "--target", target, "--keep-server", "2"}, b.shortGate())...)
+	aa := slices.Concat([]string{"aa", "--bin", bin, "--target", target, "--keep-server", "2"}, b.shortGate())
+	printed := b.want(0, `stay up for 2 pairs, which count as one, so n is at most 5`, append(aa, "--dry-run")...)
+	printed += b.want(0, `\] +5\n`, aa...)
 	dir := filepath.Join(b.dir, "s")
 	records, _ := b.records(dir)
 	wantBlocks(t, records, func(r *runrecord.Record) string { return fmt.Sprint(*r.Arm, (*r.Pair+1)/2) })

@@ -221,7 +221,7 @@ func TestLongSliceFillsABuffer(t *testing.T) {
 		want        float64
 	}{
 		{1e6, false, 7. / 12},
-		{5e6, false, 1}, // fills in a second
+		{5e6, false, 1},                          // fills in a second
 		{5e6, true, (12*0.86 + 7*1) / 1.86 / 12}, // after a warm-up of 0.14 s
 	} {
 		base, head := autoArm(steady(12e6)), writeBehind(tt.bufferBytes)

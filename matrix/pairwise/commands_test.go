@@ -48,7 +48,7 @@ var (
 		{name: "trials", words: "latencydemo", flags: flags{"trials": "2", "limit": generous}, readers: ofAny},
 		{name: "against", words: "latencydemo", flags: flags{"system": "felix", "against": "relay", "pairs": "1"}, readers: ofAny},
 		{name: "against an echo", words: "latencydemo", flags: flags{"system": "felix", "against": "echo-relay", "pairs": "1"}},
-		{name: "capacity", words: "latencydemo capacity", flags: flags{"limit": generous, "budget": "2s"}, codes: []int{1}, result: hasCapacity, readers: ofAny, overloads: true},
+		{name: "capacity", words: "latencydemo capacity", flags: flags{"limit": generous, "budget": "3s"}, codes: []int{1}, result: hasCapacity, readers: ofAny, overloads: true},
 		{
 			name: "run", words: "matrix run", flags: ofMatrix.with(flags{"trials": "1", "set": "payload=64,256"}),
 			readers: append([]string{

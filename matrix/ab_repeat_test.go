@@ -36,8 +36,11 @@ func TestABRepeatsTheFailedCase(t *testing.T) {
 		t.Run(fake, func(t *testing.T) {
 			t.Parallel()
 			b := newBench(t, "FAKE_AB="+fake)
-			_, stdout, _ := b.ab("ab", append(twoBinaries(b), "--gate", b.gateFile(noLooks), "--session-dir=first", "--no-explain", "--no-report",
+			code, stdout, stderr := b.ab("ab", append(twoBinaries(b), "--gate", b.gateFile(noLooks), "--session-dir=first", "--no-explain", "--no-report",
 				"--head-set", "fanout=2,env.API_TOKEN=hunter2")...)
+			if code != 1 {
+				t.Fatalf("exit code %d, want 1:\n%s%s", code, stdout, stderr)
+			}
 			args := repeatArgs(t, stdout)
 			if line := strings.Join(args, " "); strings.Contains(line, "hunter2") || strings.Contains(line, "--session") {
 				t.Errorf("the command has the secret or the session: %s", line)

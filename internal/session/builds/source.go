@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	"felix/internal/build"
 	"felix/internal/cli"
@@ -197,6 +198,9 @@ func copyBinary(from, to string) error {
 	}
 	defer src.Close()
 	_ = os.Remove(to) // other sessions may share a file that is left there
+	// A process that is forked while the copy is open for writing holds it open, and the copy cannot be run until that ends.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
 	dst, err := os.OpenFile(to, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o755)
 	if err != nil {
 		return fmt.Errorf("copy the binary: %w", err)

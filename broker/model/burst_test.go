@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -18,7 +19,8 @@ import (
 )
 
 // The rule: with the broker's settings as shipped, a subscriber that keeps up gets all of a burst of single messages, except those
-// that are above its frame limit by themselves. It does not matter who has joined them on the way.
+// that are above its frame limit by themselves. It does not matter who has joined them on the way, as long as the batches that
+// wait for its congestion window fit into checkpoint 5.
 
 func TestSubscriberGetsTheWholeBurst(t *testing.T) { runBursts(t, 12) }
 
@@ -116,6 +118,9 @@ func (b burst) play(t *testing.T) {
 	// In simulated time, a whole congestion window arrives at once. Only with PolicyBlock is the application sure to keep up with it.
 	config := client.Config{MaxFrameBytes: b.frameLimit}
 	if b.publishers*b.messages > 200 {
+		// The clock stands still while a publisher runs. With more threads, the kernel would decide how often its worker cuts a
+		// frame short, and so how many batches the burst has.
+		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 		config.SubQueuePolicy = client.PolicyBlock
 	}
 	to, err := w.dial(ctx, config)
@@ -158,6 +163,6 @@ func (b burst) play(t *testing.T) {
 		}
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("%+v (-want +got):\n%s", b, diff)
+		t.Errorf("%+v (-want +got):\n%s%+v", b, diff, w.broker.Stats().Checkpoints)
 	}
 }

@@ -40,9 +40,11 @@ const (
 	MethodLeadUntilDrop
 	// MethodShortTurns also ends trials sooner that take turns with others, which moves their memory as MethodShortRuns did.
 	MethodShortTurns
+	// MethodOwnStreamsClient also reads Redis Streams with the bench's own client, which takes less CPU time than go-redis did.
+	MethodOwnStreamsClient
 
 	// CurrentMethod is that of this code.
-	CurrentMethod = MethodShortTurns
+	CurrentMethod = MethodOwnStreamsClient
 )
 
 // AwakeByLoops is the value of Host.AwakeBy if busy loops ran.
@@ -67,6 +69,7 @@ type Measuring struct {
 	ShortLoop    bool // it is a closed loop whose measurement or warm-up MethodShortRuns has shortened by much
 	InTurns      bool // it has shared the machine with other trials
 	AssumedLead  bool // the lead was bound by queues that the bench had to assume
+	ReadsStreams bool // the case has subscribers of Redis Streams
 
 	ServerCPU, ServerMemory Origin
 }
@@ -95,6 +98,7 @@ func (how *Measuring) Add(r *Record) {
 	how.ManyClients = how.ManyClients || r.hadManyClients()
 	how.AssumedLead = how.AssumedLead || optional.OrZero(r.Rates.Lead).MostAssumed
 	how.InTurns = how.InTurns || r.Together != nil
+	how.ReadsStreams = how.ReadsStreams || r.Case.System.String() == "redis-streams" && r.Case.Fanout > 0
 	how.addLength(&r.Case)
 	if slices.ContainsFunc(r.Processes, func(p Process) bool { return p.GOMAXPROCS != nil }) && workload.StartsServer(&r.Case.Case) {
 		how.addServer(r)
@@ -188,7 +192,8 @@ func (how Measuring) Distortion(m Metric) Distortion {
 		return DistortedByThreads
 	case how.Method < MethodEqualServers && how.OtherStart:
 		return DistortedByStart
-	case how.Method < MethodShippedClients && how.OtherClients, how.Method < MethodLeadUntilDrop && how.AssumedLead:
+	case how.Method < MethodShippedClients && how.OtherClients, how.Method < MethodLeadUntilDrop && how.AssumedLead,
+		how.Method < MethodOwnStreamsClient && how.ReadsStreams:
 		return DistortedByClients
 	case how.Method < MethodFixedThreads && how.LooseThreads:
 		return DistortedByLooseThreads

@@ -120,6 +120,23 @@ func TestOtherClientsAreAnotherMeasurement(t *testing.T) {
 	}
 }
 
+func TestStreamsReadByALibraryAreAnotherMeasurement(t *testing.T) {
+	for _, tt := range []struct {
+		system     string
+		fanout     int
+		comparable bool
+	}{{"redis-streams", 1, false}, {"redis-streams", 0, true}, {"redis", 1, true}} {
+		c := workload.Case{Fanout: tt.fanout}
+		if err := c.System.UnmarshalText([]byte(tt.system)); err != nil {
+			t.Fatal(err)
+		}
+		by := func(m Method) Measuring { return MeasuringOf(&Record{Method: m, Case: Case{Case: c}}) }
+		if diff := cmp.Diff(tt.comparable, by(MethodShortTurns).Comparable(by(CurrentMethod), CPUSecondsPerGB)); diff != "" {
+			t.Errorf("%+v (-want +got):\n%s", tt, diff)
+		}
+	}
+}
+
 func TestLooseThreadsOfAnOlderBench(t *testing.T) {
 	for _, tt := range []struct {
 		name string

@@ -80,16 +80,6 @@ func TestSlowTrialsAreAccepted(t *testing.T) {
 	outcome(t, verdict.Gate(verdict.Spec{Looks: []int{30}, Accepted: "yes"}, cases), verdict.Pass)
 }
 
-func TestAcceptedGateWaitsForDrops(t *testing.T) {
-	for pairs, want := range map[int]int{0: 3, 4: 3, 5: 0} {
-		spec, c := scouting(t, burstCase), inTurn(burstCase, []burst{{0, 50}}, []burst{{0, 50}})[0]
-		spec.Accepted, spec.Inconclusive, c.Pairs = "yes", verdict.PassInconclusive, c.Pairs[:pairs+1]
-		if v := verdict.Gate(spec, append(quiet(ratios{{3}}).Cases, c)); v.ExitCode() != want {
-			t.Errorf("%d pairs: exit code %d, want %d; %q", pairs, v.ExitCode(), want, v.Reasons)
-		}
-	}
-}
-
 func TestWhenAnUndecidedGateLooksWorse(t *testing.T) {
 	for _, tt := range []struct {
 		name, file    string

@@ -72,6 +72,20 @@ func TestABurstIsJudged(t *testing.T) {
 	}
 }
 
+// A gate whose budget has ended does not pass on fewer pairs than those that look for lost messages.
+func TestEndedGateWaitsForDrops(t *testing.T) {
+	for accepted, ratio := range map[string]float64{"": 1, "yes": 3} {
+		for pairs, want := range map[int]int{0: 3, 1: 3, 4: 3, 5: 0} {
+			spec, c := scouting(t, burstCase), inTurn(burstCase, []burst{{0, 50}}, []burst{{0, 50}})[0]
+			spec.Accepted, spec.Inconclusive, c.Pairs = accepted, verdict.PassInconclusive, c.Pairs[:pairs+1]
+			v := verdict.Gate(spec, append(quiet(ratios{{ratio}}).Cases, c))
+			if diff := cmp.Diff(want, v.ExitCode()); diff != "" {
+				t.Errorf("accepted %q, %d pairs: exit code (-want +got):\n%s%q", accepted, pairs, diff, v.Reasons)
+			}
+		}
+	}
+}
+
 func TestScoutsThatMayDrop(t *testing.T) {
 	type result struct {
 		Outcome            verdict.Outcome

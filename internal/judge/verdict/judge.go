@@ -139,7 +139,7 @@ func (j *judge) setOutcomes() {
 		e := &j.cases[i]
 		j.addDropFlaw(e)
 		e.lingers = (e.lingers || len(s.Looks) == 0 && starts < FewestStarts) && !s.isExhausted(e) && !e.scouted || s.awaitsDrops(e)
-		e.open = e.open || len(e.flaws) > 0 || len(e.validPairs) == 0 || s.Accepted != "" && s.awaitsDrops(e)
+		e.open = e.open || len(e.flaws) > 0 || len(e.validPairs) == 0 || j.ended && s.awaitsDrops(e)
 		allMayStop, allPass = allMayStop && s.mayEnd(e, j.ended), allPass && !e.open && (!e.lingers || j.ended)
 	}
 	switch {

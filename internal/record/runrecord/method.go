@@ -98,7 +98,7 @@ func (how *Measuring) Add(r *Record) {
 	how.ManyClients = how.ManyClients || r.hadManyClients()
 	how.AssumedLead = how.AssumedLead || optional.OrZero(r.Rates.Lead).MostAssumed
 	how.InTurns = how.InTurns || r.Together != nil
-	how.ReadsStreams = how.ReadsStreams || r.Case.System.String() == "redis-streams" && r.Case.Fanout > 0
+	how.ReadsStreams = how.ReadsStreams || r.Case.System.String() == "redis-streams" && !workload.Has(&r.Case.Case, workload.NoDeliveries)
 	how.addLength(&r.Case)
 	if slices.ContainsFunc(r.Processes, func(p Process) bool { return p.GOMAXPROCS != nil }) && workload.StartsServer(&r.Case.Case) {
 		how.addServer(r)

@@ -126,7 +126,7 @@ func TestStreamsReadByALibraryAreAnotherMeasurement(t *testing.T) {
 		fanout     int
 		comparable bool
 	}{{"redis-streams", 1, false}, {"redis-streams", 0, true}, {"redis", 1, true}} {
-		c := workload.Case{Fanout: tt.fanout}
+		c := workload.Case{Fanout: tt.fanout, NoSubscribers: tt.fanout == 0}
 		if err := c.System.UnmarshalText([]byte(tt.system)); err != nil {
 			t.Fatal(err)
 		}

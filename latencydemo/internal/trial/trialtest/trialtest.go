@@ -75,12 +75,14 @@ func Valid(r *runrecord.Record) bool {
 	})
 }
 
-// faultsOf is calm.Reasons for a trial that shares its process with other tests. Its record takes their work for its own and
-// not for noise, so that they show only in how late the process has woken up.
+// faultsOf is calm.Reasons for a trial that shares its process with other tests. Its record takes their work and their garbage for
+// its own and not for noise, so that they show only in how late the process has woken up.
 func faultsOf(r *runrecord.Record) finding.Findings {
 	var lateNs int64
 	if processes := optional.OrZero(r.OwnDelays).Processes; len(processes) > 0 {
-		lateNs = processes[0].NsByCause[string(pause.Busy)] + processes[0].NsByCause[string(pause.Waiting)]
+		for _, cause := range []pause.Cause{pause.Busy, pause.Waiting, pause.Collecting} {
+			lateNs += processes[0].NsByCause[string(cause)]
+		}
 	}
 	const oneIn = 10
 	crowded := lateNs > r.Rates.WindowNs/oneIn

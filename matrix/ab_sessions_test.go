@@ -3,6 +3,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"felix/internal/record/runrecord"
 	"felix/internal/testkit/racetest"
 )
 
@@ -63,7 +65,14 @@ func TestABSettlesSessions(t *testing.T) {
 	if err := os.Rename(filepath.Join(b.dir, "results"), filepath.Join(b.dir, "moved")); err != nil {
 		t.Fatal(err)
 	}
-	b.want(1, `^FAIL(?s:.*)recorded +3 trials already`, "ab", "moved/old", "moved/new")
+	interrupted, _ := filepath.Glob(filepath.Join(b.dir, "moved", "*-ab-*"))
+	if len(interrupted) != 1 {
+		t.Fatalf("sessions of matrix ab: %q, want one", interrupted)
+	}
+	records, _ := b.records(interrupted[0])
+	// Base may have been interrupted too, or have ended its trial of that pair, which then no longer counts.
+	records = slices.DeleteFunc(records, func(r *runrecord.Record) bool { return *r.Pair == 2 && !r.Interrupted })
+	b.want(1, fmt.Sprintf(`^FAIL(?s:.*)recorded +%d trials already`, len(records)), "ab", "moved/old", "moved/new")
 	b.wantComparison(`^new is worse than old in 4 of 4 figures(?s:.*)10 pairs +worse`, "moved/old", "moved/new")
 	b.wantComparison(`^old is better than new in 4 of 4 figures`, "moved/new", "moved/old")
 	b.want(1, `^new is worse than old.*\n.*nothing was measured`, "ab", "moved/old", "moved/new")

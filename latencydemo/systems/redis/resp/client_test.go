@@ -108,20 +108,19 @@ func TestSharedClientOutlastsItsConnection(t *testing.T) {
 	racetest.Heavy(t)
 	for _, plain := range []bool{true, false} {
 		s, dials := servertest.Start(t, "redis", servertest.Options{NoTLS: plain, NoLogin: true}), 0
-		var conn net.Conn
+		var socket net.Conn
 		c := &Client{Dial: func(context.Context) (_ net.Conn, err error) {
-			if dials++; plain {
-				conn, err = net.Dial("tcp", s.Addr)
-			} else {
-				conn, err = tls.Dial("tcp", s.Addr, &tls.Config{InsecureSkipVerify: true})
+			dials++
+			if socket, err = net.Dial("tcp", s.Addr); err != nil || plain {
+				return socket, err
 			}
-			return conn, err
+			return tls.Client(socket, &tls.Config{InsecureSkipVerify: true}), nil
 		}}
 		defer c.Close()
 		if err := c.Do(t.Context(), "QUIT").Err; err != nil {
 			t.Fatal(err)
 		}
-		_, _ = io.Copy(io.Discard, conn) // until the server has hung up
+		_, _ = io.Copy(io.Discard, socket) // until the server has closed the socket, which comes after the goodbye of TLS
 		var asking sync.WaitGroup
 		for i := range 20 {
 			asking.Go(func() {

@@ -250,10 +250,12 @@ func testStalledMiddle(t *testing.T, o *owner) {
 	}()
 	c := caseWith(t)
 	c.Load, c.Rate = driver.LoadOpen, 200
-	wantText(t, firstLine(tryAsUsers(t, o.Server, c, func(spec *runplan.Spec) {
+	r, err := tryAsUsers(t, o.Server, c, func(spec *runplan.Spec) {
 		o.spec(overAMQP, "jobs", "done")(spec)
-		spec.Sizes.Total = 5000
-	})), "before it could push out")
+		spec.Sizes.Total, spec.Sizes.IdleTimeout = 5000, 15*time.Second // for which the trial then waits for the middle
+	})
+	wantText(t, firstLine(r, err), "before it could push out")
+	wantText(t, fmt.Sprint(r.Warnings), "others publish to jobs,")
 	o.wantStock("jobs", stock{Orders: 20})
 }
 

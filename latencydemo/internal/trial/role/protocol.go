@@ -147,9 +147,10 @@ func (a *Access) KnownNodes() []string {
 // Advertised returns the nodes that a cluster has told of.
 func (a *Access) Advertised() []string { return optional.OrZero(a.Prepared).Facts.Nodes }
 
-// StreamName returns the name under which the clients use a stream.
+// StreamName names a stream for the user, as the clients do. At an end of a path it is the name that the user has given, because
+// there a driver may have made a whole route of it.
 func (a *Access) StreamName(stream int) string {
-	if a.Prepared != nil {
+	if onPath := a.Far != nil || a.Tag != nil; a.Prepared != nil && !onPath {
 		return a.Prepared.Streams[stream]
 	}
 	return a.Scopes[stream].Stream

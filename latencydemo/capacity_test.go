@@ -105,10 +105,10 @@ func TestCapacityKeepsASlowServerWarm(t *testing.T) {
 	defer cancel()
 	var stderr bytes.Buffer
 	afterTwoTrials := writerFunc(func(p []byte) (int, error) {
-		if stderr.Write(p); strings.Count(stderr.String(), " messages/s  ") == 2 {
+		if lines, _ := os.ReadFile(filepath.Join(dir, store.RecordsFile)); bytes.Count(lines, []byte("\n")) >= 2 {
 			cancel()
 		}
-		return len(p), nil
+		return stderr.Write(p)
 	})
 	args := []string{"--system", "redis", "--slo", "p50=500ms", "--awake", "off", "--session-dir", dir}
 	capacity.Run(cli.Stops{Soft: soft, Hard: t.Context()}, args, io.Discard, afterTwoTrials)
@@ -121,6 +121,9 @@ func TestCapacityKeepsASlowServerWarm(t *testing.T) {
 	decoder := json.NewDecoder(bytes.NewReader(lines))
 	if err := errors.Join(decoder.Decode(&trials[0]), decoder.Decode(&trials[1])); err != nil {
 		t.Fatalf("%v\n%s", err, &stderr)
+	}
+	if n := bytes.Count(lines, []byte("\n")); n > 3 { // the third may have begun
+		t.Errorf("%d trials, although the search was stopped after two", n)
 	}
 	first, second := &trials[0], &trials[1]
 	if first.ServerID == "" || first.ServerID != second.ServerID || first.Case.Rate != ratesearch.FirstRate || second.Case.Rate == first.Case.Rate {

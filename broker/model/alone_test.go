@@ -28,6 +28,7 @@ func TestSubscriberShedsAloneAtLength(t *testing.T) {
 func runScenes(t *testing.T, seeds uint64) {
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			racetest.FewSeeds(t, seed)
 			synctest.Test(t, drawScene(rand.New(rand.NewPCG(seed, 2))).play)
 		})
 	}

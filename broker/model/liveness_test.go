@@ -39,6 +39,7 @@ func runTroubles(t *testing.T, seeds int) {
 		trouble := troubles[seed%len(troubles)]
 		for _, packetSize := range []int{fullPacket, 0} { // packets of the default size pass every black hole
 			t.Run(fmt.Sprint(seed, " ", trouble.name, " ", packetSize), func(t *testing.T) {
+				racetest.FewSeeds(t, uint64(seed))
 				synctest.Test(t, func(t *testing.T) {
 					b := startBroadcast(t, rand.New(rand.NewPCG(uint64(seed), 2)), trouble.reconnects, packetSize)
 					trouble.happen(b)

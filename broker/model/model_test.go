@@ -38,6 +38,7 @@ func runSeeds(t *testing.T, seeds uint64) {
 	met := map[string]int{}
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			racetest.FewSeeds(t, seed)
 			ran++
 			synctest.Test(t, func(t *testing.T) { play(t, seed).check(t, met) })
 		})

@@ -24,3 +24,12 @@ func HeavyButRaced(t testing.TB) {
 		Heavy(t)
 	}
 }
+
+// FewSeeds makes the subtest of a seed heavy unless the seed is a multiple of four. So the race step of .ci/run plays a quarter of
+// the seeds of a test that is HeavyButRaced. The steps test and race-all play them all.
+func FewSeeds(t testing.TB, seed uint64) {
+	t.Helper()
+	if seed%4 != 0 {
+		Heavy(t)
+	}
+}

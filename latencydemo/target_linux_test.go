@@ -320,8 +320,8 @@ func TestNATSClusterOfThree(t *testing.T) {
 	}
 }
 
-// A JetStream cluster without a leader answers no question about streams. Core NATS waited for that answer until the time
-// for the whole start was over.
+// A JetStream cluster without a leader answers no question about streams, so harm to them cannot be ruled out. The wait for that
+// answer leaves time for the rest of the start.
 func TestCheckWithoutJetStreamLeader(t *testing.T) {
 	racetest.Only(t, racetest.Clusters)
 	t.Parallel()
@@ -329,7 +329,11 @@ func TestCheckWithoutJetStreamLeader(t *testing.T) {
 jetstream { store_dir: store }
 cluster { name: c, listen: "127.0.0.1:%d", routes: ["nats://127.0.0.1:%d"] }`, servertest.FreePort(t), servertest.FreePort(t))
 	s := servertest.Start(t, "nats", servertest.Options{NoTLS: true, NoLogin: true, Config: config})
-	start(t, "--check", "--broker", s.URL, "--ready-timeout", "10s").finish(t, exit.Valid)
+	_, said := start(t, "--check", "--broker", s.URL, "--ready-timeout", "10s").finish(t, exit.Usage)
+	if want := "because JetStream does not answer"; !strings.Contains(said, want) {
+		t.Errorf("got %q, want %q", said, want)
+	}
+	start(t, "--check", "--broker", s.URL, "--ready-timeout", "10s", "--allow-unchecked").finish(t, exit.Valid)
 }
 
 func TestNodesThatAreNoCluster(t *testing.T) {

@@ -98,11 +98,11 @@ func shownLength(e *runrecord.Episode) int64 {
 func diskText(e *runrecord.Episode) string {
 	const muchCPU = 0.25
 	v, text := &e.Evidence, "it waited for the disk"
-	if v.DiskNs > 0 {
-		text += " for " + partOf(e, v.DiskNs)
-	}
 	if v.DiskCall != "" {
 		text += " in " + v.DiskCall
+	}
+	if v.DiskNs > 0 {
+		text += ", " + partOf(e, v.DiskNs) + " longer than usual"
 	}
 	if cpus := optional.OrZero(v.ServerCPU); cpus >= muchCPU {
 		text += fmt.Sprintf(", and used %.1f CPU", cpus)

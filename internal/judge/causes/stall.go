@@ -31,6 +31,7 @@ type scene struct {
 	frozen, gone, onDisk bool    // the server was seen in this state
 	idleNs, usualIdleNs  int64   // its longest time without CPU time; see store.Sample.ServerIdleNs
 	diskNs               float64 // for which those of its threads that handle messages waited for the disk, beyond the usual
+	allDiskNs            float64 // the same with the usual, which is much for a server that syncs every message
 	window               float64 // the lowest store.Sample.WindowShare; 1 if it is unknown
 	late                 lateness
 	loadEndNs            int64
@@ -120,12 +121,14 @@ func (u *Usual) Blame(s Stall) (runrecord.EpisodeCause, runrecord.Evidence) {
 
 func (u *Usual) signalsOf(s Stall) *Signals {
 	o := u.observed
+	diskWait := u.disk.read(o, s.Span)
 	t := &Signals{
 		Record: u.record, observed: o, span: s.Span, ns: float64(s.Length()), scope: stall, cpus: u.cpus,
 		cpu: u.cpu.read(o, s.Span), cpuWait: u.cpuWait.read(o, s.Span), throttled: u.throttled.read(o, s.Span),
 		others: u.others.read(o, s.Span), steal: u.steal.read(o, s.Span),
-		scene: scene{Stall: s, usualIdleNs: u.idleNs, diskNs: u.foregroundIO * u.disk.read(o, s.Span).excess, window: 1, late: o.latenessIn(s)},
+		scene: scene{Stall: s, usualIdleNs: u.idleNs, window: 1, late: o.latenessIn(s)},
 	}
+	t.diskNs, t.allDiskNs = u.foregroundIO*diskWait.excess, u.foregroundIO*diskWait.rate*t.ns
 	t.reportedCPU, t.collector, t.disk = u.reportedCPU.read(o, s.Span), u.collector.read(o, s.Span), u.reportedDisk.read(o, s.Span)
 	t.expiry, t.loadEndNs = u.expiry.read(o, s.Span), u.endNs
 	t.readEvents()
@@ -224,8 +227,8 @@ func (t *Signals) evidence() runrecord.Evidence {
 	if t.others.known {
 		e.OthersCPU, e.UsualOthersCPU = cpus(t.others.meanRate()), cpus(t.others.usual)
 	}
-	if t.diskNs > 0 {
-		e.DiskNs, e.DiskCall = int64(min(t.diskNs, t.ns)), t.Activity.Server.Wait(waitfor.Disk).Call
+	if t.diskNs > 0 || t.allDiskNs > 0 {
+		e.DiskNs, e.DiskCall = int64(max(0, min(t.diskNs, t.ns))), t.Activity.Server.Wait(waitfor.Disk).Call
 	}
 	if t.window < 1 {
 		e.WindowShare = new(t.window)

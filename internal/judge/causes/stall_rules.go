@@ -113,8 +113,11 @@ func (t *Signals) heldWhileIdle() bool {
 	return t.onlyServerLeft() && t.idle() && t.networkSound() && !t.observed.Middle && !announced && !t.mayLinger()
 }
 
-func idleOnDisk(t *Signals) bool { return t.heldWhileIdle() && t.onDisk }
-func asleep(t *Signals) bool     { return t.heldWhileIdle() && !t.onPath() && !t.proxied() }
+func idleOnDisk(t *Signals) bool { return t.heldWhileIdle() && (t.onDisk || t.explains(t.allDiskNs)) }
+
+func asleep(t *Signals) bool {
+	return t.heldWhileIdle() && t.slight(t.allDiskNs) && !t.onPath() && !t.proxied()
+}
 
 func (t *Signals) benchOnTime() bool { return t.late.known && t.slight(float64(t.late.ns)) }
 

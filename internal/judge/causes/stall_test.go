@@ -56,6 +56,19 @@ func (r *run) show(cpuNs, diskNs int64) {
 	}
 }
 
+// syncAllTheTime lets the threads that handle messages wait for the disk for so much of each sample outside the stall.
+func (r *run) syncAllTheTime(usualNs int64) {
+	wait := runrecord.Wait{Kind: waitfor.Disk, Call: "fsync"}
+	for i := range r.Samples {
+		s := &r.Samples[i]
+		if !stalled.Contains(causes.SpanOf(s)) {
+			s.ServerDiskNs = usualNs
+		}
+		wait.Ns += s.ServerDiskNs
+	}
+	r.Activity = &runrecord.Activity{Server: &runrecord.ProgramActivity{Waits: []runrecord.Wait{wait}}}
+}
+
 // throttle gives the server a quota that stops it for so much of each sample, within the stall and at other times.
 func (r *run) throttle(inStallNs, usualNs int64) {
 	for i := range r.Samples {
@@ -107,9 +120,18 @@ func TestCausesOfAStall(t *testing.T) {
 		want   string
 	}{
 		{"it writes and syncs its store", func(r *run) { r.show(40*ms, 60*ms); r.Activity = synced },
-			"server stopped: it waited for the disk for 240.0 ms in fsync, and used 0.4 CPU"},
+			"server stopped: it waited for the disk in fsync, 240.0 ms longer than usual, and used 0.4 CPU"},
 		{"it computes while a thread in the background syncs", func(r *run) { r.show(100*ms, 60*ms) }, "server busy: 1.0 CPU, usually 0.1"},
 		{"it sleeps", func(r *run) { r.show(0, 0) }, "server stopped: asleep, while the bench ran on time"},
+		{"its syncs are slow, and it syncs all the time", func(r *run) { r.show(ms, 95*ms); r.syncAllTheTime(90 * ms) },
+			"server stopped: it waited for the disk in fsync, 20.0 ms longer than usual"},
+		{"they take no more of its time than usual", func(r *run) { r.show(ms, 90*ms); r.syncAllTheTime(90 * ms) },
+			"server stopped: it waited for the disk in fsync"},
+		{"they take a good part of the stall", func(r *run) { r.show(ms, 40*ms); r.syncAllTheTime(90 * ms) },
+			"unknown: ruled out server busy, bench, machine, network"},
+		{"it sleeps, and syncs only at other times", func(r *run) { r.show(0, 0); r.syncAllTheTime(90 * ms) },
+			"server stopped: asleep, while the bench ran on time"},
+		{"it sleeps while a thread in the background syncs", func(r *run) { r.show(0, 90*ms) }, "server stopped: asleep, while the bench ran on time"},
 		{"it is throttled, as it is all the time", func(r *run) { r.show(3*ms, 0); r.throttle(95*ms, 95*ms) },
 			"server stopped: throttled by its cgroup for 380.0 ms"},
 		{"it sleeps, and is throttled only at other times", func(r *run) { r.show(0, 0); r.throttle(0, 60*ms) },
@@ -152,7 +174,7 @@ func TestCausesOfAStall(t *testing.T) {
 		{"keys expire in the second in which it sleeps", func(r *run) { r.show(0, 0); r.expire(0, 250*ms) },
 			"server stopped: asleep, while the bench ran on time"},
 		{"or in which it syncs", func(r *run) { r.show(40*ms, 60*ms); r.Activity = synced; r.expire(0, 250*ms) },
-			"server stopped: it waited for the disk for 240.0 ms in fsync, and used 0.4 CPU"},
+			"server stopped: it waited for the disk in fsync, 240.0 ms longer than usual, and used 0.4 CPU"},
 		{"it waits for a slow subscriber", func(r *run) { r.show(0, 0); r.Reports[0][4].PausedNs = 900 * ms },
 			"server stopped: it paused our publishers for another program's slow subscriber"},
 		{"it has paused only other publishers", func(r *run) {
@@ -239,7 +261,7 @@ func TestNoCauseOutlastsItsEpisode(t *testing.T) {
 		"the host took the CPUs away for 30.0 ms":                        {Sign: runrecord.SignSteal, StealNs: new(30 * ms)},
 		"the host took the CPUs away for up to 34.0 ms":                  {Sign: runrecord.SignSteal, StealNs: new(50 * ms)},
 		"throttled by its cgroup for up to 34.0 ms":                      {Sign: runrecord.SignThrottled, ThrottledNs: new(50 * ms)},
-		"it waited for the disk for up to 34.0 ms":                       {Sign: runrecord.SignDisk, DiskNs: 50 * ms},
+		"it waited for the disk, up to 34.0 ms longer than usual":        {Sign: runrecord.SignDisk, DiskNs: 50 * ms},
 		"it removed expired keys for up to 34.0 ms":                      {Sign: runrecord.SignExpiry, ReportedNs: 50 * ms},
 		"it reports up to 34.0 ms more of garbage collection than usual": {Sign: runrecord.SignCollector, ReportedNs: 50 * ms},
 		"it reports 50.0 ms more of CPU time than usual":                 {Sign: runrecord.SignReportedCPU, ReportedNs: 50 * ms},

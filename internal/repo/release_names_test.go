@@ -3,7 +3,10 @@
 package repo_test
 
 import (
+	"encoding/json"
+	"flag"
 	"go/types"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -11,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	"golang.org/x/tools/go/packages"
 
 	"felix/internal/testkit/racetest"
@@ -26,28 +30,64 @@ var publicPackages = []string{
 // The old source is in a new directory each time, so no cache has it. It compiles faster without optimization.
 var oldBuildFlags = []string{"-buildvcs=false", "-ldflags=-s -w", "-gcflags=felix/...=-N -l -dwarf=false"}
 
-// The names of the last release stay. A name of Go may go or change if CHANGELOG.md has it in an upgrade step.
-func TestLastReleaseKeepsItsNames(t *testing.T) {
-	racetest.Heavy(t)
-	t.Parallel()
-	today, old, oldBin := builtPrograms(t), releasetest.LastSource(t), t.TempDir()
-	build := slices.Concat([]string{"-C", old, "build", "-o", oldBin}, oldBuildFlags,
+// releasedNames are the names of one release. They are stored, because it takes minutes to compile the release with its libraries.
+type releasedNames struct {
+	Release  string
+	Typed    []string
+	Exported map[string]string
+}
+
+const namesFile = "internal/repo/testdata/last_release_names.json"
+
+var updateNames = flag.Bool("update-names", false, "write "+namesFile+" anew")
+
+func storedNames(t *testing.T) (names releasedNames) {
+	t.Helper()
+	if err := json.Unmarshal(readFile(t, namesFile), &names); err != nil {
+		t.Fatal(err)
+	}
+	if names.Release != releasetest.Last {
+		t.Fatalf("the stored names are those of %s: run\n%s", names.Release,
+			"TEST_ALL=1 TEST_STEP=sessions go test ./internal/repo -run TestStoredNamesAreTheReleases -update-names")
+	}
+	return names
+}
+
+func TestStoredNamesAreTheReleases(t *testing.T) {
+	racetest.Only(t, racetest.Sessions)
+	old, bin := releasetest.LastSource(t), t.TempDir()
+	build := slices.Concat([]string{"-C", old, "build", "-o", bin}, oldBuildFlags,
 		[]string{"./latencydemo", "./matrix", "./analysis", "./broker/brokerd"})
 	if out, err := exec.CommandContext(t.Context(), "go", build...).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	typedBefore, typed := typedNames(t, old, oldBin), typedNames(t, ".", today)
-	exportedBefore, exported := exportedNames(t, old, oldBuildFlags), exportedNames(t, ".", nil)
-	if len(typedBefore) < 100 || len(exportedBefore) < 100 {
-		t.Fatalf("found only %d names to type, and %d names of Go", len(typedBefore), len(exportedBefore))
+	want := releasedNames{releasetest.Last, typedNames(t, old, bin), exportedNames(t, old, oldBuildFlags)}
+	if *updateNames {
+		text, _ := json.MarshalIndent(want, "", "\t") // strings cannot fail
+		if err := os.WriteFile(namesFile, append(text, '\n'), 0o644); err != nil {
+			t.Fatal(err)
+		}
 	}
-	for _, name := range typedBefore {
+	if diff := cmp.Diff(want, storedNames(t)); diff != "" {
+		t.Errorf("(-release +stored):\n%s", diff)
+	}
+}
+
+// The names of the last release stay. A name of Go may go or change if CHANGELOG.md has it in an upgrade step.
+func TestLastReleaseKeepsItsNames(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	before, typed, exported := storedNames(t), typedNames(t, ".", builtPrograms(t)), exportedNames(t, ".", nil)
+	if len(before.Typed) < 100 || len(before.Exported) < 100 {
+		t.Fatalf("found only %d names to type, and %d names of Go", len(before.Typed), len(before.Exported))
+	}
+	for _, name := range before.Typed {
 		if !slices.Contains(typed, name) && !isHiddenFlag(t, name) {
 			t.Errorf("%s is gone", name)
 		}
 	}
 	changelog := string(readFile(t, "CHANGELOG.md"))
-	for name, was := range exportedBefore {
+	for name, was := range before.Exported {
 		owner := strings.Join(strings.Split(name, ".")[:2], ".")
 		_, ownerStays := exported[owner]
 		hasStep := strings.Contains(changelog, "`"+name+"`") || !ownerStays && strings.Contains(changelog, "`"+owner+"`")

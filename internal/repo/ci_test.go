@@ -138,6 +138,7 @@ func TestCIFailuresAndSkips(t *testing.T) {
 	}{
 		{"", "", result{}},
 		{"", "kafka", result{"servers", ""}},
+		{"", "../.bin/golangci-lint", result{"lint", ""}}, // although it has run beside the tests first
 		{"", "11 test -vet=off ./... *", result{"test", ""}},
 		{"", "clock disturbed", result{"", "clock: " + skipped}},
 		{"", "clock elsewhere", result{}},

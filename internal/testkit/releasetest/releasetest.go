@@ -17,7 +17,7 @@ import (
 )
 
 // Last is the last release, whether it has an archive or not. scripts/last-release reads this line.
-const Last = "f0955799"
+const Last = "2864f536"
 
 // LastSource returns a temporary directory with the files of the last release. It needs the git history.
 func LastSource(t testing.TB) string {

@@ -17,8 +17,8 @@ import (
 //	flags (1 byte) | its number (8) | the highest number that has come from the peer (8) | zeros
 //
 // An end is answered when one of its numbers comes back for the first time. It asks for that when it has had no answer for a
-// period, and again after each deadline. A client has the shorter period, so its questions are all the answers that a server needs.
-// Shorter datagrams are padding.
+// period, twice more within the first deadline, and again after each deadline. A client has the shorter period, so its questions are
+// all the answers that a server needs. Shorter datagrams are padding, or the pieces of a Request.
 const (
 	beatAsks  = 1 << 0 // the peer must send a heartbeat at once
 	beatAcked = 1 << 1 // the sender has no answer, although the peer acks its packets
@@ -28,6 +28,9 @@ const (
 
 	// leastDeadline is the time for an answer apart from its round trips: for the peer's process to get its turn.
 	leastDeadline = 500 * time.Millisecond
+	// repeatPause lies between the questions of the first deadline, besides a round trip. At a loss of 1 %, all three fail once
+	// in 127,000 times.
+	repeatPause = leastDeadline / 3
 )
 
 // heartbeat is one end's state of the heartbeats on a connection.
@@ -37,6 +40,7 @@ type heartbeat struct {
 	whileIdle bool                 // it also asks if no data waits
 	lateness  chan context.Context // for AwaitLate; capacity 1
 	asking    atomic.Bool          // a question waits for room in quic-go's queue
+	requests  requests
 
 	mu             sync.Mutex
 	timer          *time.Timer // calls look
@@ -53,6 +57,7 @@ type heartbeat struct {
 type waitForAnswer struct {
 	deadline time.Duration // of the latest question; 0 before the first
 	length   time.Duration // a sum of deadlines, so that a pause of this process is not held against the peer
+	left     time.Duration // of that deadline when the timer fires; not 0 if the question is to be repeated then
 	endLate  context.CancelFunc
 
 	// These only tell the cause when the wait has been in vain.
@@ -152,6 +157,10 @@ func (h *heartbeat) receive() {
 			h.timer.Stop()
 			return
 		}
+		if isPiece(beat) {
+			h.requests.take(h.conn, beat)
+			continue
+		}
 		if len(beat) < beatBytes {
 			continue
 		}
@@ -180,7 +189,7 @@ func (h *heartbeat) take(flags byte, number, echo uint64) {
 	h.timer.Reset(h.period)
 }
 
-// look runs when a period or a deadline has passed without an answer.
+// look runs when a period, a deadline or a part of that has passed without an answer.
 func (h *heartbeat) look() {
 	c := h.conn
 	h.mu.Lock()
@@ -211,6 +220,10 @@ func (h *heartbeat) nextQuestion() (flags byte, soFar waitForAnswer) {
 		h.timer.Reset(h.period)
 		return 0, *w
 	}
+	if w.left > 0 {
+		h.awaitPart(repeatPause)
+		return beatAsks, *w
+	}
 	flags, pulse := beatAsks, c.Pulse()
 	if w.deadline > 0 {
 		w.length += w.deadline
@@ -225,10 +238,38 @@ func (h *heartbeat) nextQuestion() (flags byte, soFar waitForAnswer) {
 		}
 	}
 	w.deadline, w.pulse, w.peerAcked = min(c.Deadline(), c.IdleTimeout()-w.length), pulse, false
-	if w.deadline > 0 {
-		h.timer.Reset(w.deadline)
+	if w.left = w.deadline; w.length == 0 {
+		h.awaitPart((c.Deadline()-leastDeadline)/2 + repeatPause)
+	} else if w.deadline > 0 {
+		h.awaitPart(w.deadline)
 	}
 	return flags, *w
+}
+
+// awaitPart sets the timer to a part of the deadline, or to all that is left if a question after that part would get no
+// answer in time. The caller holds h.mu.
+func (h *heartbeat) awaitPart(part time.Duration) {
+	w := &h.wait
+	if roundTrip := (w.deadline - leastDeadline) / 2; w.left-part < max(0, roundTrip)+repeatPause/2 {
+		part = w.left
+	}
+	w.left -= part
+	h.timer.Reset(part)
+}
+
+// Doubt lets AwaitLate return as if an answer were late for so long. It has no effect without heartbeats.
+func Doubt(c *Conn, length time.Duration) {
+	h := c.heartbeat.Load()
+	if h == nil {
+		return
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if len(h.lateness) == 0 {
+		late, end := context.WithCancel(c.Context())
+		time.AfterFunc(length, end)
+		h.lateness <- late
+	}
 }
 
 func (h *heartbeat) beginLateness() {

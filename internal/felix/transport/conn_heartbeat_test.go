@@ -131,3 +131,43 @@ func TestAnAnswerIsLateAfterTheDeadline(t *testing.T) {
 		})
 	}
 }
+
+// The network is cut for a moment, just as a heartbeat is sent.
+func TestALostHeartbeatIsSentAgainInTime(t *testing.T) {
+	const period = time.Second
+	for name, tt := range map[string]struct {
+		latency  time.Duration
+		lost     int
+		wantLate bool
+	}{
+		"one":                  {time.Millisecond, 1, false},
+		"two":                  {time.Millisecond, 2, false},
+		"two on a long path":   {150 * time.Millisecond, 2, false},
+		"all three":            {time.Millisecond, 3, true},
+		"three on a long path": {150 * time.Millisecond, 3, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cut := new(atomic.Bool)
+				dialled, accepted := simulatedPairThrough(t, Config{}, tt.latency, func(c net.PacketConn) net.PacketConn { return cutConn{c, cut} })
+				dialled.StartHeartbeat(period)
+				accepted.StartHeartbeat(0)
+				var late atomic.Bool
+				go func() { late.Store(dialled.AwaitLate().Err() == nil) }()
+				pass(20 * period)
+				for answered := dialled.AnsweredAt(); answered.Equal(dialled.AnsweredAt()); {
+					pass(time.Millisecond)
+				}
+				pass(period - 10*time.Millisecond)
+				roundTrip := (dialled.Deadline() - leastDeadline) / 2
+				cut.Store(true)
+				pass(20*time.Millisecond + time.Duration(tt.lost-1)*leastDeadline/3 + time.Duration(min(1, tt.lost-1))*roundTrip)
+				cut.Store(false)
+				pass(5 * period)
+				if diff := cmp.Diff(tt.wantLate, late.Load()); diff != "" {
+					t.Errorf("late (-want +got):\n%s", diff)
+				}
+			})
+		})
+	}
+}

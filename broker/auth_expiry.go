@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"bytes"
 	"time"
 
 	"github.com/quic-go/quic-go"
@@ -10,7 +11,7 @@ import (
 )
 
 // A stream or subscription whose grant has expired goes on with the longest grant of its tenant that the connection has seen, or
-// else ends. So a client renews its token by authenticating one more stream, which works even if the broker reads no other.
+// else ends. So a client renews its token by showing a new one, in datagrams (wire.AuthOK.Renews) or on one more stream.
 
 var errExpired = &refusal{code: transport.CodeExpired, message: wire.MessageExpired}
 
@@ -24,7 +25,35 @@ func (g *Grant) remainingMs() uint64 {
 	return uint64(max(1, time.Until(g.until).Milliseconds()))
 }
 
-// noteGrant takes that of a stream which has authenticated.
+// serveRenewal is the transport.RequestHandler of the connection.
+func (c *conn) serveRenewal(request []byte, reply func([]byte)) {
+	if !c.renewals.add() { // the connection has ended
+		return
+	}
+	go func() {
+		defer c.renewals.done()
+		reply(wire.AppendMessage(nil, c.renew(request)))
+	}()
+}
+
+// renew takes the token in the frame of an Auth, and returns the reply.
+func (c *conn) renew(frame []byte) wire.Message {
+	_, body, _ := wire.ReadFrame(bytes.NewReader(frame), authFrameBytes) // an empty body does not parse
+	m, _ := wire.ParseMessage(body)
+	auth, isAuth := m.(wire.Auth)
+	if !isAuth {
+		return wire.Error{Message: "auth required"}
+	}
+	grant, err := c.verifyToken(auth)
+	if err != nil {
+		c.handleAuthFailure(auth.TenantID, err)
+		return wire.Error{Message: errAuthFailed.message}
+	}
+	c.noteGrant(grant)
+	return wire.AuthOK{ExpiresMs: grant.remainingMs()}
+}
+
+// noteGrant takes that of a token which the client has shown.
 func (c *conn) noteGrant(g *Grant) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -52,7 +81,7 @@ func (c *conn) renewal(old *Grant, now time.Time) *Grant {
 // renewOrEnd looks after the expired grants of the connection. A subscription that waits for a handover gets nothing meanwhile,
 // and shows a new token then.
 func (c *conn) renewOrEnd(now time.Time) {
-	if c.quic.Context().Err() != nil {
+	if c.ended() {
 		return
 	}
 	var expired *Grant

@@ -42,7 +42,7 @@ type Broker struct {
 	warnings   warnings  // rate-limited log of client errors
 
 	connLimits *connLimits              // decides which connections may stay open
-	verifier   atomic.Pointer[Verifier] // for new connections
+	verifier   atomic.Pointer[Verifier] // the latest; see SetVerifier
 	// verifying is a semaphore that limits concurrent token verification to half of the processors. Checking
 	// a signature takes about 100 us of CPU, and the other half must stay free for authenticated clients.
 	verifying chan struct{}
@@ -152,8 +152,8 @@ func (b *Broker) createTenantsAndStreams() {
 	}
 }
 
-// SetVerifier replaces Config.Verifier for new connections. Open connections keep their original
-// Verifier, even for streams that they open later.
+// SetVerifier replaces Config.Verifier. An open connection takes the tokens that v accepts, and still those of the Verifier
+// with which it began.
 func (b *Broker) SetVerifier(v Verifier) { b.verifier.Store(&v) }
 
 // Config returns the configuration with its defaults filled in.

@@ -35,18 +35,21 @@ type conn struct {
 	readers      group
 	lateReaders  group // of the streams that are opened after stopReading
 	writers      group
+	renewals     group
 	readersEnded chan struct{} // closed when the connection and all its readers have ended
 
 	// Authentication.
-	verifier  Verifier               // the broker's Verifier at the time the connection was accepted
+	verifier  *Verifier              // the broker's Verifier at the time the connection was accepted
 	auth      authQueue              // limits the streams that authenticate at once
 	verifying chan struct{}          // semaphore: one token is verified at a time
 	tenant    atomic.Pointer[string] // set when the first stream has authenticated; nil before
+	redials   atomic.Bool            // the client sends a heartbeat every wire.HeartbeatPeriod, and replaces a connection that is late
 
 	// The connection is pending until tenant is set. These fields are guarded by connLimits.mu.
 	pendingLink     chain.Link[conn] // entry in the list of all pending connections
 	hostPendingLink chain.Link[conn] // entry in the list of the host's pending connections
 	pendingFor      time.Duration    // how long the connection has been pending
+	client          string           // wire.Auth.Client, once the connection is admitted
 
 	// Limits on the memory that the client can occupy.
 	publishBudget budget       // in-flight publish bytes; guarded by ingress.mu
@@ -56,6 +59,7 @@ type conn struct {
 	overLimit     atomic.Bool  // closeOverLimit has been called
 
 	vanished atomic.Bool // a shutdown has closed the connection because the client did not answer
+	silence  silence
 
 	// Activity of the readers.
 	reads            transport.WakeupMeter // counts the Reads of all client streams
@@ -80,7 +84,7 @@ func newConn(b *Broker, q *transport.Conn) *conn {
 		fullUniCredit: q.UniStreamCredit(),
 		readersEnded:  make(chan struct{}),
 
-		verifier:  *b.verifier.Load(),
+		verifier:  b.verifier.Load(),
 		verifying: make(chan struct{}, 1),
 
 		publishBudget: budget{max: b.cfg.PubConnInflightBytes},
@@ -101,8 +105,11 @@ func (c *conn) serve() {
 	<-c.readers.close()
 	<-c.lateReaders.close()
 	close(c.readersEnded)
+	<-c.renewals.close()
 	<-c.writers.close()
 }
+
+func (c *conn) ended() bool { return c.quic.Context().Err() != nil }
 
 // verifyToken verifies a token. Each connection verifies one token at a time, so that a client with
 // many tokens occupies only one slot of Broker.verifying.
@@ -111,7 +118,14 @@ func (c *conn) verifyToken(auth wire.Auth) (*Grant, error) {
 	defer func() { <-c.verifying }()
 	c.broker.verifying <- struct{}{}
 	defer func() { <-c.broker.verifying }()
-	return c.verifier.Verify(auth.TenantID, auth.Token)
+	latest := c.broker.verifier.Load()
+	grant, err := (*latest).Verify(auth.TenantID, auth.Token)
+	if err != nil && latest != c.verifier {
+		if grant, olderErr := (*c.verifier).Verify(auth.TenantID, auth.Token); olderErr == nil {
+			return grant, nil
+		}
+	}
+	return grant, err
 }
 
 // tenantName returns the tenant of the first authenticated stream, or "" if there is none yet.

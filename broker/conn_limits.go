@@ -2,12 +2,14 @@ package broker
 
 import (
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
 	"felix/broker/internal/chain"
 	"felix/broker/internal/frames"
 	"felix/internal/felix/transport"
+	"felix/internal/felix/wire"
 )
 
 // connLimits caps the number of connections, so that no single address or tenant can lock the other
@@ -21,6 +23,8 @@ import (
 // not compete. Half of MaxConns is reserved in equal shares for the tenants. Any tenant may borrow
 // from the other half.
 //
+// A client's new connection may exceed these limits by as many as it has lost, until those are gone; see conn.admit.
+//
 // The broker calls add for a new connection, admit when it authenticates, and remove when it ends.
 type connLimits struct {
 	maxConns    int // Config.MaxConns
@@ -31,10 +35,13 @@ type connLimits struct {
 
 	mu      sync.Mutex
 	hosts   map[netip.Prefix]*host
-	pending chain.List[conn] // oldest first, linked by conn.pendingLink
-	tenants map[string]int   // authenticated connections of each tenant that has a share
-	lent    int              // authenticated connections that are beyond their tenant's share
+	pending chain.List[conn]      // oldest first, linked by conn.pendingLink
+	tenants map[string]int        // authenticated connections of each tenant that has a share
+	lent    int                   // authenticated connections that are beyond their tenant's share
+	clients map[clientKey][]*conn // authenticated connections of the clients that have given a name
 }
+
+type clientKey struct{ tenant, name string }
 
 // A host is one client address: an IPv4 address or an IPv6 /64.
 type host struct {
@@ -71,6 +78,7 @@ func newConnLimits(cfg *Config) *connLimits {
 		lendable:    cfg.MaxConns - share*len(tenants),
 		hosts:       make(map[netip.Prefix]*host),
 		tenants:     tenants,
+		clients:     make(map[clientKey][]*conn),
 	}
 }
 
@@ -105,10 +113,34 @@ func (c *conn) unlinkPending() {
 	c.hostPendingLink.Unlink()
 }
 
+// admit is connLimits.admit for the connection of a client, whose name may be "". If a limit refuses it, the broker closes
+// those of the client on which the heartbeats have stopped. Their subscriptions wait for a handover, which needs the new connection.
+func (c *conn) admit(tenant, client string) (whyRefused string) {
+	l := c.broker.connLimits
+	if whyRefused = l.admit(c, tenant, client); whyRefused == "" || client == "" {
+		return whyRefused
+	}
+	for _, old := range l.connsOf(clientKey{tenant, client}) {
+		if old.redials.Load() && time.Since(old.quic.AnsweredAt()) > wire.HeartbeatPeriod+old.quic.Deadline() {
+			_ = old.quic.CloseWithError(transport.CodeSilent, "no heartbeats, and another connection needs the place") // it may have ended
+		}
+	}
+	return l.admit(c, tenant, client)
+}
+
+func (l *connLimits) connsOf(client clientKey) []*conn {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.clients[client])
+}
+
 // admit moves a pending connection to the tenant's count after one of its streams has
 // authenticated. It returns "" on success, or the reason for refusing the connection. Calls for
 // later streams of an admitted connection do nothing.
-func (l *connLimits) admit(c *conn, tenant string) (whyRefused string) {
+//
+// The client's own ended connections do not count, up to as many as the limit. So no limit is exceeded by open connections, and
+// none more than twice by all.
+func (l *connLimits) admit(c *conn, tenant, client string) (whyRefused string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if c.tenant.Load() != nil {
@@ -117,12 +149,23 @@ func (l *connLimits) admit(c *conn, tenant string) (whyRefused string) {
 	if !c.pendingLink.Linked() {
 		return tooManyConns // add has already evicted this connection
 	}
-	h := l.hosts[c.host]
-	if h.authenticated[tenant] >= l.maxPerAddr {
+	h, key := l.hosts[c.host], clientKey{tenant, client}
+	var ended, endedHere int
+	for _, old := range l.clients[key] {
+		if old.ended() {
+			if ended++; old.host == c.host {
+				endedHere++
+			}
+		}
+	}
+	if h.authenticated[tenant]-min(endedHere, l.maxPerAddr) >= l.maxPerAddr {
 		return tooManyConnsPerAddr
 	}
-	if !l.takeSlot(tenant) {
+	if !l.takeSlot(tenant, min(ended, l.lendable)) {
 		return tooManyConns
+	}
+	if c.client = client; client != "" {
+		l.clients[key] = append(l.clients[key], c)
 	}
 	c.unlinkPending()
 	c.tenant.Store(&tenant)
@@ -140,6 +183,10 @@ func (l *connLimits) remove(c *conn) {
 	if tenant := c.tenant.Load(); tenant != nil {
 		h.removeAuthenticated(*tenant)
 		l.returnSlot(*tenant)
+		key := clientKey{*tenant, c.client}
+		if l.clients[key] = slices.DeleteFunc(l.clients[key], func(other *conn) bool { return other == c }); len(l.clients[key]) == 0 {
+			delete(l.clients, key)
+		}
 	}
 	if h.idle() {
 		delete(l.hosts, c.host)
@@ -147,12 +194,12 @@ func (l *connLimits) remove(c *conn) {
 }
 
 // takeSlot counts one more connection of the tenant: against its share if that has room, and
-// otherwise as borrowed. It returns false if nothing is left to borrow. A tenant without a stream
+// otherwise as borrowed. It returns false if nothing is left to borrow, with so many uncounted. A tenant without a stream
 // or cache has no share, so it always borrows. The caller must hold l.mu.
-func (l *connLimits) takeSlot(tenant string) bool {
+func (l *connLimits) takeSlot(tenant string, uncounted int) bool {
 	conns, hasShare := l.tenants[tenant]
 	if !hasShare || conns >= l.share {
-		if l.lent >= l.lendable {
+		if l.lent-uncounted >= l.lendable {
 			return false
 		}
 		l.lent++
@@ -220,19 +267,19 @@ const failureDelay = time.Second
 // another stream of the connection has authenticated.
 //
 // Clients with valid tokens are not slowed down, even if they share the address with an attacker.
-func (s *clientStream) handleAuthFailure(tenant string, err error) {
-	b := s.conn.broker
+func (c *conn) handleAuthFailure(tenant string, err error) {
+	b := c.broker
 	b.authFailures.Add(1)
-	b.warn("authentication refused", "remote", s.conn.remote, "tenant", tenant, "cause", err)
-	if !b.connLimits.countAuthFailure(s.conn) {
+	b.warn("authentication refused", "remote", c.remote, "tenant", tenant, "cause", err)
+	if !b.connLimits.countAuthFailure(c) {
 		return
 	}
 	select {
 	case <-time.After(failureDelay):
-		if s.conn.tenant.Load() == nil {
-			s.conn.closeOverLimit(transport.CodeAuth, "max failed authentications per address exceeded")
+		if c.tenant.Load() == nil {
+			c.closeOverLimit(transport.CodeAuth, "max failed authentications per address exceeded")
 		}
-	case <-s.conn.gone:
+	case <-c.gone:
 	case <-b.stopping.Done():
 	}
 }
@@ -254,8 +301,8 @@ func (l *connLimits) countAuthFailure(c *conn) bool {
 
 // startWatch starts the watchdog goroutine, which enforces two timeouts: AuthTimeout for
 // connections that do not authenticate, and FrameTimeout for clients that stall in the middle of a
-// frame. It also ends the streams of expired tokens. A single polling goroutine avoids a timer per stream. It exits when Shutdown or Close
-// begins. The caller must hold b.mu.
+// frame. It also ends the streams of expired tokens, and the subscriptions of silent clients that hold up publishers. A single
+// polling goroutine avoids a timer per stream. It exits when Shutdown or Close begins. The caller must hold b.mu.
 func (b *Broker) startWatch() {
 	if b.watchEnded != nil {
 		return // already started for another listener
@@ -288,6 +335,7 @@ func (b *Broker) watch() {
 		for _, c := range b.openConns() {
 			c.endSlowStreams(interval)
 			c.renewOrEnd(time.Now())
+			c.endSilentBlockers(interval)
 		}
 	}
 }

@@ -24,7 +24,7 @@ func TestConnectionsThatMadeRoom(t *testing.T) {
 		}
 	}
 	g.remove(a)
-	if g.admit(b, "t1") == "" {
+	if g.admit(b, "t1", "") == "" {
 		t.Error("a connection that has given way was admitted")
 	}
 	g.countAuthFailure(b)
@@ -40,7 +40,7 @@ func TestPlacesOfEndedConnections(t *testing.T) {
 	join := func() {
 		c := &conn{host: netip.MustParsePrefix("10.0.0.1/32")}
 		g.add(c)
-		if why := g.admit(c, "t1"); why != "" {
+		if why := g.admit(c, "t1", ""); why != "" {
 			t.Fatalf("with %d connections open: %s", len(open), why)
 		}
 		open = append(open, c)
@@ -96,7 +96,7 @@ func TestPlacesOfOneAddress(t *testing.T) {
 	join := func() (c *conn, admitted bool) {
 		c = &conn{host: netip.MustParsePrefix("10.0.0.1/32")}
 		g.add(c)
-		return c, g.admit(c, "t1") == ""
+		return c, g.admit(c, "t1", "") == ""
 	}
 	first, _ := join()
 	join()

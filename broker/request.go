@@ -52,6 +52,7 @@ type clientStream struct {
 	joined  bool   // the latest wire.PublishJoined was on
 	series  wire.Series
 	turn    *streamTurn // in that series; nil without one
+	reach   *reach      // of that series; likewise
 
 	// For a client that can go on with another connection.
 	resumes      *tenantUse // keeps what that takes; nil unless wire.Auth.Resumes was granted
@@ -142,8 +143,11 @@ func (s *clientStream) authenticateAndServe() error {
 	// Lift the limits on time and frame size that apply to unauthenticated clients.
 	s.conn.setReadDeadline(s, time.Time{})
 	s.in.MaxBytes = math.MaxInt // execute applies Config.MaxFrameBytes
-	if s.series.Name != "" {
+	switch {
+	case s.series.Name != "":
 		return s.serveInTurn()
+	case s.refusalsRead != nil: // it has no right to the series that it asks for
+		return errForgotten
 	}
 	return s.serveRequests()
 }
@@ -151,11 +155,12 @@ func (s *clientStream) authenticateAndServe() error {
 // serveInTurn is serveRequests for a stream that must not overtake those that it replaces.
 func (s *clientStream) serveInTurn() error {
 	key := seriesKey{Tenant: s.grant.Tenant(), Name: s.series.Name}
-	s.turn = s.conn.broker.turns.Join(key, s.series.Generation, nil, func() {
+	s.reach = new(reach)
+	s.turn = s.conn.broker.turns.Join(key, s.series.Generation, nil, s.reach.allows, func() {
 		waitingStream{recv: s.recv, send: s.send}.cancel(transport.CodeDone)
 	})
 	if s.resumes != nil && s.refusalsRead == nil {
-		s.resumes.ledgers.begin(s.series, s.conn.quic)
+		s.resumes.ledgers.begin(s.series, s.reach, s.conn.quic)
 	}
 	err := s.replies.flush() // the answer to auth does not wait
 	s.replies.takeOver()
@@ -383,15 +388,18 @@ func (s *clientStream) authenticate() error {
 	}
 	grant, err := s.conn.verifyToken(auth)
 	if err != nil {
-		s.handleAuthFailure(auth.TenantID, err)
-		return &refusal{code: transport.CodeAuth, message: "auth failed"}
+		s.conn.handleAuthFailure(auth.TenantID, err)
+		return errAuthFailed
 	}
-	if why := s.conn.broker.connLimits.admit(s.conn, grant.Tenant()); why != "" {
+	if len(auth.Series.Name) > wire.MaxSeriesName || len(auth.Client) > wire.MaxSeriesName {
+		return errLongSeries
+	}
+	if why := s.conn.admit(grant.Tenant(), auth.Client); why != "" {
 		s.conn.closeOverLimit(transport.CodeLimit, why)
 		return errGone
 	}
-	if len(auth.Series.Name) > wire.MaxSeriesName {
-		return errLongSeries
+	if auth.Series.Name != "" && !s.conn.broker.mayTakeOver(grant, auth.Series.Name) {
+		auth.Series, auth.Resumes = wire.Series{}, auth.Resumes && auth.Refusals != nil // only to be told that nothing is kept
 	}
 	s.grant = grant
 	s.conn.noteGrant(grant)
@@ -417,6 +425,11 @@ func (s *clientStream) authenticate() error {
 	}
 	if accepted.Heartbeats = auth.Heartbeats && s.send != nil && s.conn.quic.CanHeartbeat(); accepted.Heartbeats {
 		s.conn.quic.StartHeartbeat(0)
+		transport.ServeRequests(s.conn.quic, s.conn.serveRenewal)
+		accepted.Renews = auth.Notices
+		if s.resumes != nil {
+			s.conn.redials.Store(true)
+		}
 	}
 	if auth.Joins {
 		accepted.Join = s.conn.broker.joinLimits
@@ -465,7 +478,7 @@ func (s *clientStream) readFirstMessage() (wire.Message, error) {
 
 // refuseMissingAuth counts a failed authentication, and returns the refusal that ends the stream.
 func (s *clientStream) refuseMissingAuth(problem error) error {
-	s.handleAuthFailure("", problem)
+	s.conn.handleAuthFailure("", problem)
 	return &refusal{code: transport.CodeAuth, message: "auth required"}
 }
 
@@ -496,6 +509,8 @@ var (
 	errGone = errors.New("connection ended")
 	// errTooLate ends a stream that a stopping broker does not serve.
 	errTooLate = &violation{code: transport.CodeShutdown, err: errShuttingDown}
+	// errAuthFailed does not tell the client why its token is refused.
+	errAuthFailed = &refusal{code: transport.CodeAuth, message: "auth failed"}
 	// errLongSeries refuses a name beyond wire.MaxSeriesName.
 	errLongSeries = &refusal{code: transport.CodeLimit, message: "series name too long"}
 	// errReply means that a reply could not be written.

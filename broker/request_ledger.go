@@ -28,11 +28,13 @@ type ledger struct {
 	stalled  *uint64 // executed.Bytes when a stream last stalled in a frame
 
 	// Guarded by book.mu.
+	reach        *reach                        // of the latest stream, which has inherited that of the earlier ones
 	refusals     fifo.Queue[wire.PublishError] // that the client may not have read
 	refusalsGone uint64                        // how many came before those
 	waiting      chain.Link[ledger]            // in book.waiting
 	lastConn     context.Context               // of the last stream, while the ledger waits
 	cancelExpiry func()
+	waitingBytes int64 // what it adds to book.bytes meanwhile
 }
 
 // ledgers are those of one tenant. If they take too much memory, the ledger that has waited longest is forgotten first, and then
@@ -59,7 +61,7 @@ func refusalBytes(r wire.PublishError) int64 {
 
 // begin lets an empty ledger wait in the place of any earlier one of the series. That must not wait for the stream's turn, or the
 // next stream could take the earlier ledger for this one's.
-func (b *ledgers) begin(series wire.Series, c *transport.Conn) {
+func (b *ledgers) begin(series wire.Series, r *reach, c *transport.Conn) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if old := b.byName[series.Name]; old != nil && old.generation >= series.Generation {
@@ -67,19 +69,30 @@ func (b *ledgers) begin(series wire.Series, c *transport.Conn) {
 	} else if old != nil {
 		old.forget()
 	}
-	l := &ledger{book: b, name: series.Name, generation: series.Generation}
+	l := &ledger{book: b, name: series.Name, generation: series.Generation, reach: r}
 	b.byName[l.name] = l
 	l.waitLocked(c)
 }
 
-// resume returns a waiting ledger, and its refusals after the first few. It returns nil if it does not have them all.
-func (b *ledgers) resume(name string, refusalsRead uint64) (l *ledger, unread []wire.PublishError) {
+// allows reports whether g may take over the ledger of a series, or there is none.
+func (b *ledgers) allows(name string, g *Grant) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	l := b.byName[name]
+	return l == nil || l.reach.allows(g)
+}
+
+// resume gives a waiting ledger to the stream that has r, and returns it with its refusals after the first few. It returns nil if
+// it does not have them all.
+func (b *ledgers) resume(name string, r *reach, refusalsRead uint64) (l *ledger, unread []wire.PublishError) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if l = b.byName[name]; l == nil || refusalsRead < l.refusalsGone {
 		return nil, nil
 	}
 	l.endWait()
+	r.inherit(l.reach)
+	l.reach = r
 	l.dropRefusals(refusalsRead)
 	for i := range l.refusals.Len() {
 		unread = append(unread, *l.refusals.At(i))
@@ -125,7 +138,8 @@ func (l *ledger) waitLocked(c *transport.Conn) {
 		}
 	}
 	b.waiting.PushBack(l, &l.waiting)
-	b.bytes += waitingLedgerBytes
+	l.waitingBytes = waitingLedgerBytes + l.reach.size()
+	b.bytes += l.waitingBytes
 	b.shrink()
 }
 
@@ -173,7 +187,7 @@ func (l *ledger) endWait() {
 		l.waiting.Unlink()
 		l.cancelExpiry()
 		l.lastConn, l.cancelExpiry = nil, nil
-		l.book.bytes -= waitingLedgerBytes
+		l.book.bytes -= l.waitingBytes
 	}
 }
 
@@ -218,7 +232,7 @@ var errForgotten = &refusal{code: transport.CodeDone, message: wire.MessageForgo
 // openLedger gives a stream that has its turn the ledger of its series. If the stream goes on with earlier publishes, the client is
 // told what has become of them.
 func (s *clientStream) openLedger() error {
-	l, unread := s.resumes.ledgers.resume(s.series.Name, *cmp.Or(s.refusalsRead, new(uint64)))
+	l, unread := s.resumes.ledgers.resume(s.series.Name, s.reach, *cmp.Or(s.refusalsRead, new(uint64)))
 	if l == nil {
 		return errForgotten
 	}

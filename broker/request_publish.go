@@ -145,7 +145,7 @@ func (s *clientStream) findStream(scope wire.Scope) (*stream, error) {
 		return nil, refused
 	}
 	st := s.conn.broker.streams[scope]
-	if st == nil {
+	if s.reach.add(scope, st != nil); st == nil {
 		s.conn.broker.warn("publish refused: stream not found", "remote", s.conn.remote,
 			"stream", fmt.Sprintf("%.*s", maxLoggedScope, scope))
 		return nil, errors.New(streamNotFound(scope))

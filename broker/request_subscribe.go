@@ -50,7 +50,8 @@ func (c *conn) subscribe(st *stream, m wire.Subscribe, offsets, resumes bool) (*
 	if m.Series.Name != "" {
 		// This comes last, because the old subscription may be holding up messages that the new one must not miss.
 		key := seriesKey{Tenant: m.Scope.Tenant, Name: m.Series.Name}
-		turn := c.broker.turns.Join(key, m.Series.Generation, sub, func() { sub.send.CancelWrite(quic.StreamErrorCode(transport.CodeDone)) })
+		allows := func(g *Grant) bool { return g.Allows(ActionSubscribe, st.scope) }
+		turn := c.broker.turns.Join(key, m.Series.Generation, sub, allows, func() { sub.send.CancelWrite(quic.StreamErrorCode(transport.CodeDone)) })
 		context.AfterFunc(sub.send.Context(), turn.Leave)
 	}
 	return sub, nil
@@ -215,6 +216,9 @@ func (s *clientStream) subscribe(m wire.Subscribe) error {
 	if len(m.Series.Name) > wire.MaxSeriesName {
 		b.subscribesRefused.Add(1)
 		return errLongSeries
+	}
+	if m.Series.Name != "" && !b.mayTakeOver(s.grant, m.Series.Name) {
+		m.Series, m.Handover = wire.Series{}, nil
 	}
 	// Write all earlier replies first. They may have to wait for a fan-out, and the new
 	// subscription's queue would fill up during that wait.

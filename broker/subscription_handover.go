@@ -17,7 +17,7 @@ import (
 
 // A handover is the sink of a subscription that can go on with another connection; see wire.EventReceipt. While it waits for one,
 // the subscription is like any whose writes take long: its queues fill, and their policies apply. It also keeps the place of
-// the ended connection among the tenant's.
+// the ended connection, against all but its own client.
 type handover struct {
 	*resend.Writer
 	ctx    context.Context // done when the subscription must end
@@ -217,11 +217,14 @@ func (c *conn) eventReceipt(m wire.EventReceipt) {
 
 // unsubscribe ends a subscription as if the client had stopped its stream.
 func (s *clientStream) unsubscribe(m wire.Unsubscribe) {
+	defer s.replies.add(wire.OK{})
+	if !s.conn.broker.mayTakeOver(s.grant, m.Series) {
+		return
+	}
 	sub, _ := s.conn.broker.turns.Inherit(seriesKey{Tenant: s.grant.Tenant(), Name: m.Series}, math.MaxUint64)
 	if sub != nil && sub.handover != nil {
 		sub.handover.cancel(&quic.StreamError{ErrorCode: quic.StreamErrorCode(transport.CodeDone), Remote: true})
 	}
-	s.replies.add(wire.OK{})
 }
 
 // handovers returns the connection's subscriptions that can go on with another.

@@ -24,6 +24,7 @@ type streamTurn struct {
 	key        seriesKey
 	series     *series
 	generation uint64
+	allows     func(*Grant) bool // reports whether a token has the right to what the stream has done
 	stop       func()
 	sub        *subscription // nil for a publish stream
 	outdated   chan struct{} // closed when a stream of a higher generation is known
@@ -31,13 +32,14 @@ type streamTurn struct {
 }
 
 // Join adds a stream, which must call Leave. A stream of a higher generation calls stop, which must not block.
-func (t *turnTable) Join(key seriesKey, generation uint64, sub *subscription, stop func()) *streamTurn {
+func (t *turnTable) Join(key seriesKey, generation uint64, sub *subscription, allows func(*Grant) bool, stop func()) *streamTurn {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.series == nil {
 		t.series = map[seriesKey]*series{}
 	}
-	turn := &streamTurn{table: t, key: key, series: t.series[key], generation: generation, stop: stop, sub: sub, outdated: make(chan struct{})}
+	turn := &streamTurn{table: t, key: key, series: t.series[key], generation: generation, allows: allows, stop: stop, sub: sub}
+	turn.outdated = make(chan struct{})
 	switch s := turn.series; {
 	case s == nil:
 		turn.series = &series{serving: make(chan struct{}, 1), newest: turn}
@@ -54,6 +56,14 @@ func (t *turnTable) Join(key seriesKey, generation uint64, sub *subscription, st
 	}
 	turn.series.turns++
 	return turn
+}
+
+// Allows reports whether g may take over the newest stream of a series, or there is none.
+func (t *turnTable) Allows(key seriesKey, g *Grant) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	s := t.series[key]
+	return s == nil || s.newest.allows(g)
 }
 
 // Inherit returns the newest subscription of a series, if any, to a request of the given generation. From then on, those of

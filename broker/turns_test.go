@@ -12,7 +12,7 @@ func TestStreamsTakeTurns(t *testing.T) {
 		var table turnTable
 		events := make(chan string, 20)
 		join := func(name, tenant string, generation uint64) *streamTurn {
-			turn := table.Join(seriesKey{tenant, "w"}, generation, nil, func() { events <- name + " is stopped" })
+			turn := table.Join(seriesKey{tenant, "w"}, generation, nil, nil, func() { events <- name + " is stopped" })
 			go func() {
 				if turn.Await(nil) {
 					events <- name + " is served"

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"strings"
 	"time"
 
@@ -29,9 +28,9 @@ type authStream struct {
 	join   wire.JoinLimits
 
 	// As in wire.AuthOK.
-	checksStreams, heartbeats, stopping bool
-	expiresIn                           time.Duration // from the answer on; 0 if the broker does not say
-	life                                string        // "" unless the broker keeps what another connection needs to go on
+	checksStreams, heartbeats, stopping, renews bool
+	expiresIn                                   time.Duration // from the answer on; 0 if the broker does not say
+	life                                        string        // "" unless the broker keeps what another connection needs to go on
 }
 
 // authTimeout is the maximum time for opening and authenticating one stream, which normally takes one
@@ -49,8 +48,13 @@ func (c *Client) openStreamAs(ctx context.Context, conn *transport.Conn, as wire
 	if err != nil {
 		return nil, err
 	}
-	timeoutErr := fmt.Errorf("%w: no answer to auth within %v", ErrUnreachable, authTimeout)
-	ctx, cancel := context.WithTimeoutCause(ctx, authTimeout, timeoutErr)
+	return c.openStreamWith(ctx, conn, token, as)
+}
+
+var errAuthTimeout = fmt.Errorf("%w: no answer to auth within %v", ErrUnreachable, authTimeout)
+
+func (c *Client) openStreamWith(ctx context.Context, conn *transport.Conn, token string, as wire.Auth) (*authStream, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, authTimeout, errAuthTimeout)
 	defer cancel()
 	stream, err := conn.OpenStreamSync(ctx)
 	if err != nil {
@@ -68,7 +72,7 @@ func (c *Client) openStreamAs(ctx context.Context, conn *transport.Conn, as wire
 	}
 	if c.cfg.TokenFunc != nil && s.expiresIn > 0 {
 		if _, running := c.renewing.LoadOrStore(conn, nil); !running {
-			go c.keepTokenFresh(conn, s.expiresIn)
+			go c.keepTokenFresh(conn, s.expiresIn, s.renews)
 		}
 	}
 	return s, nil
@@ -88,7 +92,7 @@ func (c *Client) token(ctx context.Context) (string, error) {
 
 // authenticate sends the token on a new stream, and notes in s what the broker supports.
 func (c *Client) authenticate(ctx context.Context, s *authStream, token string, refusals *uint64) error {
-	answer, err := s.ask(ctx, wire.Auth{
+	auth := wire.Auth{
 		TenantID:    c.cfg.Tenant,
 		Token:       token,
 		Series:      s.series,
@@ -96,9 +100,12 @@ func (c *Client) authenticate(ctx context.Context, s *authStream, token string, 
 		Notices:     true,
 		Joins:       true,
 		Heartbeats:  true,
-		Resumes:     c.link != nil,
 		Refusals:    refusals,
-	})
+	}
+	if c.link != nil {
+		auth.Resumes, auth.Client = true, c.link.name
+	}
+	answer, err := s.ask(ctx, auth)
 	if err != nil {
 		return fmt.Errorf("auth: %w", err)
 	}
@@ -106,7 +113,7 @@ func (c *Client) authenticate(ctx context.Context, s *authStream, token string, 
 	case wire.AuthOK:
 		s.flags, s.join, s.checksStreams = m.ServerFlags, m.Join, m.ChecksStreams
 		s.heartbeats, s.life, s.stopping = m.Heartbeats, m.Life, m.Stopping
-		s.expiresIn = time.Duration(min(m.ExpiresMs, math.MaxInt64/uint64(time.Millisecond))) * time.Millisecond
+		s.expiresIn, s.renews = expiresIn(m), m.Renews
 		s.join.Bytes = min(s.join.Bytes, uint64(c.cfg.MaxFrameBytes))
 	case wire.OK: // an older broker, which ignores ClientFlags
 		s.flags = wire.OriginalV1Flags
@@ -116,35 +123,6 @@ func (c *Client) authenticate(ctx context.Context, s *authStream, token string, 
 		return fmt.Errorf("auth: unexpected answer %q", m.Type())
 	}
 	return nil
-}
-
-// leastRenewalPause keeps a TokenFunc that has no new token from being asked in a tight loop.
-const leastRenewalPause = 250 * time.Millisecond
-
-// keepTokenFresh shows the broker a token of Config.TokenFunc whenever half the time of the last one has passed. That keeps all
-// streams of the connection open. It takes a stream of its own, because the broker may not be reading the others.
-func (c *Client) keepTokenFresh(conn *transport.Conn, expiresIn time.Duration) {
-	defer c.renewing.Delete(conn)
-	for expiry := time.Now().Add(expiresIn); time.Now().Before(expiry); {
-		select {
-		case <-time.After(max(time.Until(expiry)/2, leastRenewalPause)):
-		case <-conn.Context().Done():
-			return
-		}
-		s, err := c.openStream(conn.Context(), conn)
-		if err != nil {
-			if !hasEnded(conn) && !errors.Is(err, ErrShuttingDown) {
-				c.losses.add(loss{text: "cannot renew the token", reason: reasonOf(err)}, 0)
-			}
-			continue
-		}
-		if abandon(s.stream); s.expiresIn == 0 {
-			return
-		}
-		if renewed := time.Now().Add(s.expiresIn); renewed.After(expiry) {
-			expiry = renewed
-		}
-	}
 }
 
 // expired reports whether the broker has ended the stream because of its token.
@@ -190,6 +168,11 @@ func (s *authStream) ask(ctx context.Context, m wire.Message) (wire.Message, err
 	if _, err := s.stream.Write(wire.AppendMessage(nil, m)); err != nil {
 		return nil, err
 	}
+	return s.answer()
+}
+
+// answer reads the broker's next message.
+func (s *authStream) answer() (wire.Message, error) {
 	h, body, err := s.in.next()
 	if errors.Is(err, io.EOF) {
 		return nil, errors.New("the broker ended the stream without an answer")

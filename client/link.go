@@ -18,6 +18,7 @@ import (
 //  3. Workers write once the subscriptions are back (settle), which would otherwise miss their messages.
 type link struct {
 	client  *Client
+	name    string // wire.Auth.Client
 	backoff backoff
 	// first is the one connection that is replaced even if nobody needs it. It also serves as the first connection for subscriptions.
 	first    atomic.Pointer[eventConn]
@@ -42,6 +43,7 @@ type link struct {
 func (c *Client) startLink(ctx context.Context) error {
 	l := &link{
 		client:    c,
+		name:      rand.Text(),
 		backoff:   backoff{least: c.cfg.Reconnect.MinDelay, most: c.cfg.Reconnect.MaxDelay},
 		reachable: make(chan struct{}),
 	}

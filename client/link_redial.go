@@ -12,14 +12,10 @@ import (
 )
 
 // Replacing a connection loses nothing, so one rule decides on it: if the answer to a heartbeat is late, the client dials, and the
-// new connection takes over unless the old one is answered first.
+// new connection takes over unless the old one is answered first. A renewal of the token that fails counts as a late answer.
 
-const (
-	// heartbeatPeriod is half of the 2 s within which a client notices a restart, and is back.
-	heartbeatPeriod = time.Second
-	// A replacement has helped if it lasts for so many deadlines. Otherwise the deadline of the next one is twice as long.
-	deadlinesToHelp = 10
-)
+// A replacement has helped if it lasts for so many deadlines. Otherwise the deadline of the next one is twice as long.
+const deadlinesToHelp = 10
 
 // A watch applies the rule to the successive connections of one place in a pool.
 type watch struct {

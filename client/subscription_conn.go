@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,7 +16,8 @@ import (
 
 // eventConn is a QUIC connection that carries subscriptions. A subscription starts in three steps:
 //
-//  1. The client sends a request on the control stream. Only one request is pending at a time.
+//  1. The client sends a request on the control stream. All that have waited for that stream go together, if the
+//     broker takes that, so that a handover takes a few round trips however many subscriptions there are.
 //  2. The broker answers on the control stream with a subscription id.
 //  3. The broker opens an event stream, on which it will deliver the messages. The first frame of
 //     that stream, the hello, carries the same id.
@@ -30,8 +30,8 @@ type eventConn struct {
 	matcher  *streamMatcher
 	loops    sync.WaitGroup // the goroutines acceptLoop, receive and exchange
 
-	controlMu ctxMutex    // guards control; locked by subscribe until exchange has read the answer
-	control   *authStream // nil after an error, until subscribe opens a new control stream
+	controlMu ctxMutex    // guards control; locked by request until exchange has read the answers
+	control   *authStream // nil after an error, until request opens a new control stream
 
 	brokerRunning context.Context // done when the broker has begun to stop
 	brokerStops   context.CancelFunc
@@ -118,104 +118,6 @@ func (e *eventConn) close() { e.closeAs(transport.CodeDone) }
 func (e *eventConn) closeAs(code transport.ApplicationErrorCode) {
 	e.quicConn.Close(code, "")
 	e.loops.Wait()
-}
-
-// subscribe sends one subscribe request and returns its event stream. It blocks until both the
-// answer and the stream have arrived or ctx is done.
-func (e *eventConn) subscribe(ctx context.Context, m wire.Subscribe) (*eventStream, error) {
-	if err := e.lockControl(ctx); err != nil {
-		return nil, err
-	}
-	// The matcher calls startExchange only before acceptLoop has reported the end of the connection.
-	// So acceptLoop is still running, and e.loops.Wait in close cannot have returned.
-	startExchange := func() {
-		e.loops.Go(func() { e.exchange(m) })
-	}
-	request, err := e.matcher.beginRequest(startExchange)
-	if err != nil {
-		e.controlMu.unlock()
-		return nil, err
-	}
-	return e.matcher.wait(ctx, request)
-}
-
-// lockControl locks controlMu and opens a control stream if there is none. After an error,
-// controlMu is not held.
-func (e *eventConn) lockControl(ctx context.Context) error {
-	select {
-	case e.controlMu <- struct{}{}: // like controlMu.lock, but the connection can end the wait too
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-e.quicConn.Context().Done():
-		return &lostError{cause: context.Cause(e.quicConn.Context())}
-	}
-	if e.control != nil && e.control.expired() {
-		e.discardControl()
-	}
-	if e.control != nil {
-		return nil
-	}
-	control, err := e.client.openStream(ctx, e.quicConn)
-	if err != nil {
-		e.controlMu.unlock()
-		return err
-	}
-	e.setControl(control)
-	return nil
-}
-
-// exchange sends a subscribe request, reads the answer and unlocks controlMu. It waits for the answer
-// even if the caller of subscribe has given up, so that the next request cannot receive a stale answer.
-func (e *eventConn) exchange(m wire.Subscribe) {
-	defer e.controlMu.unlock()
-	answer, err := e.control.ask(context.Background(), m)
-	switch a := answer.(type) {
-	case wire.Subscribed:
-		e.matcher.requestAccepted(a)
-	case wire.SubscribeCursorError:
-		// After this refusal the broker continues to read the control stream.
-		cursorErr := &CursorError{Reason: a.Reason, Requested: a.Requested, Available: a.Available}
-		e.matcher.requestFailed(cursorErr)
-	case nil: // err says why there is no answer
-		if stop := context.Cause(e.control.stream.Context()); isStop(stop) { // a stopping broker ends a stream that it has not read
-			err = stop
-		}
-		e.discardControl()
-		e.matcher.requestFailed(markLost(err))
-	default:
-		refusal := unexpectedAnswer(answer)
-		e.matcher.requestFailed(refusal)
-		if errors.Is(refusal, ErrUnknownStream) { // the broker reads on, and might refuse the token for a new stream
-			return
-		}
-		e.discardControl()
-		if e.client.cfg.SubQueuePolicy == PolicyBlock || e.client.link != nil { // both rely on brokerRunning
-			if control, err := e.client.openStream(e.quicConn.Context(), e.quicConn); err == nil {
-				e.setControl(control)
-			}
-		}
-	}
-}
-
-// tell sends a message that has no answer. ctx does not interrupt the write, which would leave a part of a frame behind.
-func (e *eventConn) tell(ctx context.Context, m wire.Message) error {
-	if err := e.lockControl(ctx); err != nil {
-		return err
-	}
-	defer e.controlMu.unlock()
-	_, err := e.control.stream.Write(wire.AppendMessage(nil, m))
-	if err != nil {
-		e.discardControl()
-	}
-	return err
-}
-
-// discardControl makes the next request open a new control stream. After some errors the broker
-// closes the stream, after others it does not. A new stream works in both cases. It costs one more
-// round trip, but only after an error.
-func (e *eventConn) discardControl() {
-	abandon(e.control.stream)
-	e.control = nil
 }
 
 // acceptLoop accepts event streams until the connection ends. Each hello is read in its own

@@ -147,36 +147,26 @@ func (e *eventConn) releaseClosed(err error) {
 	list := c.list
 	c.list, c.ended = nil, err
 	c.mu.Unlock()
-	if len(list) == 0 || !transport.MayResume(err) {
+	if !transport.MayResume(err) {
 		return
 	}
-	l.releases.Add(1)
-	l.start(func() {
-		defer l.releases.Add(-1)
-		ctx, cancel := context.WithTimeout(l.ctx, 2*e.quicConn.IdleTimeout()) // by then the broker has forgotten them
-		defer cancel()
-		_ = l.retry(ctx, err, nil, func(ctx context.Context) (err error) { // if all fails, they end with that timeout
-			for err = l.awaitBroker(ctx); len(list) > 0 && err == nil; {
-				if err = l.first.Load().unsubscribe(ctx, list[0].series); err == nil {
-					list = list[1:]
-				}
-			}
-			return err
+	for _, closed := range list { // each on its own, so that their requests go together
+		l.releases.Add(1)
+		l.start(func() {
+			defer l.releases.Add(-1)
+			ctx, cancel := context.WithTimeout(l.ctx, 2*e.quicConn.IdleTimeout()) // by then the broker has forgotten it
+			defer cancel()
+			_ = l.retry(ctx, err, nil, func(ctx context.Context) error { // if all fails, it ends with that timeout
+				return l.unsubscribe(ctx, closed.series)
+			})
 		})
-	})
+	}
 }
 
-func (e *eventConn) unsubscribe(ctx context.Context, series string) error {
-	if !e.resumes { // so it is another broker
-		return nil
+func (l *link) unsubscribe(ctx context.Context, series string) error {
+	err := l.awaitBroker(ctx)
+	if first := l.first.Load(); err == nil && first.resumes { // otherwise it is another broker
+		_, err = first.request(ctx, wire.Unsubscribe{Series: series})
 	}
-	if err := e.lockControl(ctx); err != nil {
-		return err
-	}
-	defer e.controlMu.unlock()
-	_, err := e.control.ask(ctx, wire.Unsubscribe{Series: series})
-	if err != nil {
-		e.discardControl()
-	}
-	return markLost(err)
+	return err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -16,13 +17,14 @@ import (
 // frame, the hello, carries the same id. The answer and the hello can arrive in either order:
 // earlyStreams and awaitingStream hold whichever comes first until the other arrives.
 //
-// At most one request waits for its answer at a time. A streamMatcher is safe for concurrent use.
+// Requests are sent in exchanges, one at a time, and each exchange has one request or more. A streamMatcher is safe for concurrent use.
 type streamMatcher struct {
 	logger *slog.Logger
 
-	mu      sync.Mutex
-	request *subscribeRequest // the request awaiting the broker's answer, or nil
-	connErr error             // why the connection has ended; nil while it is open
+	mu         sync.Mutex
+	unsent     []*subscribeRequest // oldest first
+	exchanging bool                // requests await the broker's answers
+	connErr    error               // why the connection has ended; nil while it is open
 
 	// Both maps are keyed by subscription id.
 	earlyStreams   map[uint64]*eventStream      // streams that arrived before the answer
@@ -36,9 +38,13 @@ type streamMatcher struct {
 // subscribeRequest is a pending subscribe request. It outlives the call of wait if the caller gives
 // up.
 type subscribeRequest struct {
-	result    chan subscribeResult // capacity 1, so that sending never blocks
-	accepted  wire.Subscribed      // the answer
-	abandoned bool                 // the caller gave up; guarded by streamMatcher.mu
+	message  wire.Message
+	result   chan subscribeResult // capacity 1, so that sending never blocks
+	accepted wire.Subscribed      // the answer
+
+	// Guarded by streamMatcher.mu.
+	unsent    bool // it is in streamMatcher.unsent
+	abandoned bool // the caller gave up
 }
 
 type subscribeResult struct {
@@ -54,20 +60,65 @@ func newStreamMatcher(logger *slog.Logger) *streamMatcher {
 	}
 }
 
-// beginRequest registers a new request and calls start, which must not block. It holds the lock
-// meanwhile, so start is never called after connectionEnded: beginRequest then fails instead.
-//
-// The request must later be ended with requestAccepted or requestFailed.
-func (m *streamMatcher) beginRequest(start func()) (*subscribeRequest, error) {
-	r := &subscribeRequest{result: make(chan subscribeResult, 1)}
+// addRequest registers a request for a later exchange.
+func (m *streamMatcher) addRequest(message wire.Message) *subscribeRequest {
+	r := &subscribeRequest{message: message, result: make(chan subscribeResult, 1)}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.enqueue(r)
+	return r
+}
+
+// enqueue lets a request wait for an exchange, unless the connection has ended. Like takeOut, it needs m.mu.
+func (m *streamMatcher) enqueue(r *subscribeRequest) {
 	if m.connErr != nil {
-		return nil, m.connErr
+		r.fail(m.connErr)
+	} else if !r.abandoned {
+		r.unsent, m.unsent = true, append(m.unsent, r)
 	}
-	m.request = r
-	start()
-	return r, nil
+}
+
+// takeOut undoes enqueue, and reports whether the request was still waiting.
+func (m *streamMatcher) takeOut(r *subscribeRequest) bool {
+	if !r.unsent {
+		return false
+	}
+	r.unsent, m.unsent = false, slices.DeleteFunc(m.unsent, func(other *subscribeRequest) bool { return other == r })
+	return true
+}
+
+func (m *streamMatcher) isUnsent(r *subscribeRequest) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return r.unsent
+}
+
+// withdraw fails a request that cannot be sent.
+func (m *streamMatcher) withdraw(r *subscribeRequest, err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.takeOut(r) {
+		r.fail(err)
+	}
+}
+
+// beginExchange calls start with the oldest of the requests that wait, and returns false if there is none. start must not block. The
+// lock is held meanwhile, so start is never called after connectionEnded.
+//
+// Each request must later be passed to requestAccepted, requestEnded or endExchange.
+func (m *streamMatcher) beginExchange(most int, start func([]*subscribeRequest)) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	batch := slices.Clone(m.unsent[:min(most, len(m.unsent))])
+	if len(batch) == 0 {
+		return false
+	}
+	for _, r := range batch {
+		r.unsent = false
+	}
+	m.unsent, m.exchanging = slices.Delete(m.unsent, 0, len(batch)), true
+	start(batch)
+	return true
 }
 
 // wait blocks until r has its event stream or has failed. If ctx is done first, wait abandons r, and
@@ -80,6 +131,7 @@ func (m *streamMatcher) wait(ctx context.Context, r *subscribeRequest) (*eventSt
 	}
 	m.mu.Lock()
 	r.abandoned = true
+	m.takeOut(r)
 	m.mu.Unlock()
 	select {
 	case result := <-r.result: // the result raced with the cancellation
@@ -91,15 +143,14 @@ func (m *streamMatcher) wait(ctx context.Context, r *subscribeRequest) (*eventSt
 	return nil, ctx.Err()
 }
 
-// requestAccepted handles the broker's acceptance of the pending request. The request succeeds if its event
+// requestAccepted handles the broker's acceptance of a request. The request succeeds if its event
 // stream has already arrived, and otherwise moves to awaitingStream.
-func (m *streamMatcher) requestAccepted(answer wire.Subscribed) {
+func (m *streamMatcher) requestAccepted(r *subscribeRequest, answer wire.Subscribed) {
 	id := answer.SubscriptionID
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	stream := m.earlyStreams[id]
 	delete(m.earlyStreams, id)
-	r := m.endRequest()
 	r.accepted = answer
 	switch {
 	case stream != nil:
@@ -114,23 +165,26 @@ func (m *streamMatcher) requestAccepted(answer wire.Subscribed) {
 	}
 }
 
-// requestFailed fails the pending request, which the broker has rejected or never answered.
-func (m *streamMatcher) requestFailed(err error) {
+// requestEnded handles an answer that no event stream follows. err is nil if that is no refusal.
+func (m *streamMatcher) requestEnded(r *subscribeRequest, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.endRequest().fail(err)
+	r.fail(err)
 }
 
-// endRequest removes and returns the pending request. It cancels any remaining early streams, because
-// the answer did not name them. The caller must hold m.mu.
-func (m *streamMatcher) endRequest() *subscribeRequest {
-	r := m.request
-	m.request = nil
+// endExchange lets the requests that got no answer wait for the next exchange. It cancels any remaining early streams,
+// because no answer has named them.
+func (m *streamMatcher) endExchange(unanswered []*subscribeRequest) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, r := range unanswered {
+		m.enqueue(r)
+	}
+	m.exchanging = false
 	for id, s := range m.earlyStreams {
 		m.cancelUnknown(s)
 		delete(m.earlyStreams, id)
 	}
-	return r
 }
 
 // cancelUnknown cancels an event stream that belongs to no request.
@@ -149,18 +203,23 @@ func (m *streamMatcher) streamArrived(s *eventStream) {
 	case answered:
 		delete(m.awaitingStream, s.id)
 		r.succeed(s)
-	case m.request != nil && !duplicate:
-		m.earlyStreams[s.id] = s // the pending answer may name this stream
+	case m.exchanging && !duplicate:
+		m.earlyStreams[s.id] = s // a pending answer may name this stream
 	default:
 		m.cancelUnknown(s)
 	}
 }
 
-// connectionEnded fails the requests that wait for an event stream, and all future requests.
+// connectionEnded fails the requests that wait to be sent or for an event stream, and all future requests.
 func (m *streamMatcher) connectionEnded(err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.connErr = &lostError{cause: err}
+	for _, r := range m.unsent {
+		r.unsent = false
+		r.fail(m.connErr)
+	}
+	m.unsent = nil
 	for id, r := range m.awaitingStream {
 		r.fail(m.connErr)
 		delete(m.awaitingStream, id)

@@ -34,7 +34,7 @@ func (s *Subscription) open(ctx context.Context, from Position, handover *wire.E
 			request.Start = &start
 			request.ReplayWindow, request.Sheds = conn.replayWindow(), s.client.cfg.SubQueuePolicy != PolicyBlock
 		}
-		return conn.subscribe(ctx, request)
+		return conn.request(ctx, request)
 	}
 	if from != (Position{}) {
 		return openFrom(from, ask)

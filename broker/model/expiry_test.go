@@ -117,3 +117,31 @@ func TestARenewalBringsItsOwnPermissions(t *testing.T) {
 		}
 	})
 }
+
+// A renewal that the broker refuses must keep nothing alive.
+func TestATokenFuncWithoutValidTokensEndsItsStreams(t *testing.T) {
+	const life = 10 * time.Second
+	for name, later := range map[string]func() (string, error){
+		"forged":            func() (string, error) { return "forged", nil },
+		"expired":           func() (string, error) { return token(orders.Tenant, -time.Second) },
+		"of another tenant": func() (string, error) { return token(otherTenant, time.Hour) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			onBroker(t, broker.Config{}, func(c *churn) {
+				begin := time.Now()
+				ctx, cancel := context.WithTimeout(c.t.Context(), life+2*time.Second)
+				defer cancel()
+				sub, err := c.dialWith(client.Config{TokenFunc: func(context.Context) (string, error) {
+					if time.Since(begin) < time.Second {
+						return token(orders.Tenant, life)
+					}
+					return later()
+				}}).Subscribe(ctx, orders, client.SubscribeOptions{})
+				c.must(err)
+				if _, err := sub.Next(ctx); !errors.Is(err, client.ErrTokenExpired) {
+					c.t.Errorf("Next = %v, want ErrTokenExpired", err)
+				}
+			})
+		})
+	}
+}

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,6 +16,7 @@ import (
 	"felix/broker"
 	"felix/client"
 	"felix/client/endpoint"
+	"felix/internal/felix/wire"
 )
 
 // These tests show how long the broker keeps what a new connection needs, and what that costs.
@@ -254,6 +257,58 @@ func TestReconnectNeedsNoSecondSocket(t *testing.T) {
 		}
 		if c.partition(5 * time.Second); opened != 1 {
 			c.t.Errorf("%d sockets were opened, want 1", opened)
+		}
+	})
+}
+
+// Requests that go together each get their own answer, although a refusal may end the stream on which the others wait.
+func TestRefusalsAmongManySubscribes(t *testing.T) {
+	for seed := range uint64(4) {
+		onBroker(t, broker.Config{}, func(c *churn) {
+			r := rand.New(rand.NewPCG(seed, 6))
+			c.streamWindow = 2 << 10
+			connected := c.connect(client.Config{EventConnPool: 1, TokenFunc: func(context.Context) (string, error) {
+				return broker.MintToken(signingKey, keyID, orders.Tenant, []string{broker.ActionSubscribe.Permission("acme/shop/*")}, time.Now(), time.Hour)
+			}})
+			type outcome struct{ Subscribed, Unknown, Forbidden bool }
+			want, got := make([]outcome, 200), make([]outcome, 200)
+			var subscribing sync.WaitGroup
+			subscribed := 0
+			for i := range want {
+				scope := pick(r, orders, orders, invoices, invoices, nowhere, forbidden)
+				if want[i] = (outcome{scope == orders || scope == invoices, scope == nowhere, scope == forbidden}); want[i].Subscribed {
+					subscribed++
+				}
+				subscribing.Go(func() {
+					_, err := connected.Subscribe(c.t.Context(), scope, client.SubscribeOptions{})
+					refusal, _ := errors.AsType[*client.BrokerError](err)
+					got[i] = outcome{err == nil, errors.Is(err, client.ErrUnknownStream), refusal != nil && refusal.Message == wire.MessageForbidden}
+				})
+			}
+			subscribing.Wait()
+			if diff := cmp.Diff(want, got); diff != "" || c.broker.Clients().Subscriptions != subscribed {
+				c.t.Errorf("the broker has %+v, want %d subscriptions (-want +got):\n%s", c.broker.Clients(), subscribed, diff)
+			}
+		})
+	}
+}
+
+// The queue of a dead subscriber has room, but what it holds leaves none for the subscriber of another stream.
+func TestADeadSubscriberFreesTheBudgetInTime(t *testing.T) {
+	config := blocking
+	config.SubscriberQueueMaxBytesTotal, config.AckOnCommit, config.AckWait = 1<<20, true, time.Hour
+	onBroker(t, config, func(c *churn) {
+		c.streamWindow = 16 << 10
+		c.subscribeAs("dies")
+		_, err := c.connect(client.Config{}).Subscribe(c.t.Context(), invoices, client.SubscribeOptions{})
+		c.must(err)
+		p := c.publisherAs("", client.Config{})
+		c.router.isolate("dies")
+		died := time.Now()
+		c.must(c.send(p, orders, client.AckPerBatch, 3, 200_000).Wait(c.t.Context()))
+		c.must(c.send(p, invoices, client.AckPerBatch, 1, 500_000).Wait(c.t.Context()))
+		if waited := time.Since(died); (waited - blockerWaits).Abs() > 2*time.Second {
+			c.t.Errorf("the publish has waited for %v, want about %v", waited, blockerWaits)
 		}
 	})
 }

@@ -48,6 +48,7 @@ type world struct {
 	net                  simnet.Simnet
 	idleTimeout          time.Duration
 	tokenLife            time.Duration
+	latency              time.Duration // at each end of the plain network
 	streamWindow         int64
 	connWindow           int64
 	path                 *path // nil for the plain network
@@ -62,7 +63,7 @@ type world struct {
 }
 
 func newWorld(t *testing.T, config broker.Config) *world {
-	w := &world{t: t, config: config, idleTimeout: idleTimeout, tokenLife: 2 * time.Second, streamWindow: 16 << 10, connWindow: 256 << 10, served: make(chan error, 1)}
+	w := &world{t: t, config: config, idleTimeout: idleTimeout, latency: latency, tokenLife: 2 * time.Second, streamWindow: 16 << 10, connWindow: 256 << 10, served: make(chan error, 1)}
 	w.net.Router = &w.router
 	t.Cleanup(func() { w.net.Close() })
 	cert, key, err := endpoint.DevelopmentCertificate(time.Now())
@@ -93,7 +94,7 @@ func (w *world) transport(addr func() *net.UDPAddr) endpoint.Config {
 	}
 	return endpoint.Config{StreamRecvWindow: w.streamWindow, ConnRecvWindow: w.connWindow, IdleTimeout: w.idleTimeout,
 		ListenPacket: func(string, string) (net.PacketConn, error) {
-			return w.net.NewEndpoint(addr(), simnet.NodeBiDiLinkSettings{Latency: latency}), nil
+			return w.net.NewEndpoint(addr(), simnet.NodeBiDiLinkSettings{Latency: w.latency}), nil
 		}}
 }
 
@@ -158,7 +159,7 @@ func (w *world) release() {
 	w.must(<-w.served)
 	w.must(w.listener.Close())
 	w.life().published = w.broker.Stats().Streams[0].PublishedMsgs
-	time.Sleep(10 * latency) // the last acks arrive before the next life begins
+	time.Sleep(10 * w.latency) // the last acks arrive before the next life begins
 }
 
 func (w *world) partition(d time.Duration) {

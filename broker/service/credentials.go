@@ -177,7 +177,7 @@ func (c *credentials) warnIfOutOfDate(log *slog.Logger) {
 }
 
 // Reload rereads the files named by the settings tls_cert, tls_key and auth_jwks. New connections use
-// the new credentials; open connections keep the old keys.
+// the new credentials; open connections take tokens of the new keys, and of those with which they began.
 //
 // Reload returns the names of the settings it reloaded, or nil if none of them is set. If any file is
 // invalid, the error names the file and nothing changes.

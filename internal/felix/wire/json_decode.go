@@ -306,6 +306,8 @@ const (
 	fieldResumed
 	fieldHandover
 	fieldExpiresMs
+	fieldClient
+	fieldRenews
 
 	fieldCount // the number of fields above
 )
@@ -367,6 +369,8 @@ var fieldNames = [fieldCount]string{
 	fieldResumed:        "resumed",
 	fieldHandover:       "handover",
 	fieldExpiresMs:      "expires_ms",
+	fieldClient:         "client",
+	fieldRenews:         "renews",
 }
 
 // fieldByName is the inverse of fieldNames.

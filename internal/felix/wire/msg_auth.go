@@ -1,5 +1,7 @@
 package wire
 
+import "time"
+
 // This file defines the JSON messages that open a QUIC stream. The client authenticates, and both
 // sides state which frame flags they support:
 //
@@ -28,10 +30,16 @@ type Auth struct {
 	// Resumes asks the broker to keep what a new connection needs to go on with this stream's Series, and with that of each of its
 	// subscriptions. PublishReceipt and EventReceipt describe the extension.
 	Resumes bool
+	// Client is a random name, the same on all connections of a client that resumes, and at most MaxSeriesName bytes long. Those
+	// that it has lost then do not count against a new one.
+	Client string
 	// Refusals, unless it is nil, says that this stream goes on with the publishes of its Series. It is what a RefusalReceipt
 	// would say.
 	Refusals *uint64
 }
+
+// HeartbeatPeriod is that of a client with Auth.Resumes. It is half of the 2 s within which such a client notices a restart, and is back.
+const HeartbeatPeriod = time.Second
 
 // Type returns "auth".
 func (Auth) Type() string { return typeAuth }
@@ -47,12 +55,13 @@ func (m Auth) appendFields(dst []byte) []byte {
 	dst = appendOptBoolField(dst, fieldJoins, m.Joins)
 	dst = appendOptBoolField(dst, fieldHeartbeats, m.Heartbeats)
 	dst = appendOptBoolField(dst, fieldResumes, m.Resumes)
+	dst = appendOptTextField(dst, fieldClient, m.Client)
 	return appendOptUintField(dst, fieldRefusals, m.Refusals)
 }
 
 func parseAuth(d *decoder) Auth {
 	m := Auth{TenantID: d.text(fieldTenantID), Token: d.text(fieldToken), Notices: d.optBool(fieldNotices)}
-	m.Series, m.Joins = parseSeries(d), d.optBool(fieldJoins)
+	m.Series, m.Joins, m.Client = parseSeries(d), d.optBool(fieldJoins), d.optText(fieldClient)
 	m.Heartbeats, m.Resumes, m.Refusals = d.optBool(fieldHeartbeats), d.optBool(fieldResumes), d.optUint64(fieldRefusals)
 	if d.has(fieldClientFlags) {
 		flags := d.flags(fieldClientFlags)
@@ -78,8 +87,11 @@ type AuthOK struct {
 	// Stopping says that the broker has begun to stop. It serves the stream only to let the client go on with what it had.
 	Stopping bool
 	// ExpiresMs answers Auth.Notices, unless the token never expires. After so long, the broker ends the stream and its
-	// subscriptions, if no other stream of the connection has shown a token of the tenant that lasts longer.
+	// subscriptions, if the connection has shown no token of the tenant that lasts longer.
 	ExpiresMs uint64
+	// Renews says that the broker also takes such a token in datagrams, which flow control does not hold up. The client sends the frame
+	// of an Auth as a request of package transport, and the reply is the frame of an AuthOK with ExpiresMs, or of an Error.
+	Renews bool
 }
 
 // MessageExpired is the Error with which the broker ends a stream whose token has expired.
@@ -92,7 +104,7 @@ func (m AuthOK) appendFields(dst []byte) []byte {
 	dst = m.Join.appendFields(appendUintField(dst, fieldServerFlags, uint64(m.ServerFlags)))
 	dst = appendOptBoolField(dst, fieldChecksStreams, m.ChecksStreams)
 	dst = appendOptBoolField(dst, fieldHeartbeats, m.Heartbeats)
-	dst = appendOptCountField(dst, fieldExpiresMs, m.ExpiresMs)
+	dst = appendOptBoolField(appendOptCountField(dst, fieldExpiresMs, m.ExpiresMs), fieldRenews, m.Renews)
 	return appendOptBoolField(appendOptTextField(dst, fieldLife, m.Life), fieldStopping, m.Stopping)
 }
 
@@ -105,5 +117,6 @@ func parseAuthOK(d *decoder) AuthOK {
 		Life:          d.optText(fieldLife),
 		Stopping:      d.optBool(fieldStopping),
 		ExpiresMs:     d.optCount(fieldExpiresMs),
+		Renews:        d.optBool(fieldRenews),
 	}
 }

@@ -1,7 +1,8 @@
 package wire
 
 // Series says that a publish stream or a subscription replaces others, of whose end the broker may not have heard. The
-// broker ends those of the tenant that have the same name and a lower generation. The zero value replaces nothing.
+// broker ends those of the tenant that have the same name and a lower generation, if the token has the right to the streams that they have
+// used. Otherwise it ignores the series, and answers Auth.Refusals with MessageForgotten. The zero value replaces nothing.
 type Series struct {
 	Name       string // random, and at most MaxSeriesName bytes long
 	Generation uint64

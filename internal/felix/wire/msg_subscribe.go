@@ -38,7 +38,8 @@ type Subscribe struct {
 	// Sheds says that the client would rather lose messages than hold up a publisher. It counts only with ReplayWindow.
 	Sheds bool
 	// Handover, unless it is nil, asks to go on with an earlier subscription of the Series and the Life, after the bytes that the
-	// client has read. If the broker no longer has that, it makes a new subscription from the other fields.
+	// client has read. If the broker no longer has that, it makes a new subscription from the other fields. A client to which
+	// the broker has granted Auth.Resumes need not wait for the answer before it sends the next request.
 	Handover *EventReceipt
 }
 

@@ -68,6 +68,8 @@ func TestMessageText(t *testing.T) {
 		{wire.AuthOK{Heartbeats: true, Life: "a", Stopping: true}, `{"type":"auth_ok","server_flags":0,"heartbeats":true,"life":"a","stopping":true}`},
 		{wire.PublishReceipt{Bytes: 9, Resumed: true}, `{"type":"publish_receipt","batches":0,"messages":0,"bytes":9,"resumed":true}`},
 		{wire.AuthOK{ExpiresMs: 5}, `{"type":"auth_ok","server_flags":0,"expires_ms":5}`},
+		{wire.AuthOK{Renews: true}, `{"type":"auth_ok","server_flags":0,"renews":true}`},
+		{wire.Auth{Client: "c"}, `{"type":"auth","tenant_id":"","token":"","client":"c"}`},
 		{wire.RefusalReceipt{Refusals: 2}, `{"type":"refusal_receipt","refusals":2}`},
 		{wire.Subscribe{Scope: demo, Handover: &wire.EventReceipt{SubscriptionID: 3}}, `{"type":"subscribe",` + scope + `,"handover":3,"bytes":0}`},
 		{wire.Subscribed{SubscriptionID: 3, Life: "a", Resumes: true}, `{"type":"subscribed","subscription_id":3,"life":"a","offset":0,"resumes":true}`},

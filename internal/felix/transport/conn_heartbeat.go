@@ -17,8 +17,8 @@ import (
 //	flags (1 byte) | its number (8) | the highest number that has come from the peer (8) | zeros
 //
 // An end is answered when one of its numbers comes back for the first time. It asks for that when it has had no answer for a
-// period, twice more within the first deadline, and again after each deadline. A client has the shorter period, so its questions are
-// all the answers that a server needs. Shorter datagrams are padding, or the pieces of a Request.
+// period, and again after each deadline. A client has the shorter period, so its questions are all the answers that a server needs.
+// Shorter datagrams are padding, and those with other flags are the pieces of a Request.
 const (
 	beatAsks  = 1 << 0 // the peer must send a heartbeat at once
 	beatAcked = 1 << 1 // the sender has no answer, although the peer acks its packets
@@ -38,6 +38,7 @@ type heartbeat struct {
 	conn      *Conn
 	period    time.Duration
 	whileIdle bool                 // it also asks if no data waits
+	repeats   bool                 // it asks twice more within the first deadline, so that a lost datagram makes no answer late
 	lateness  chan context.Context // for AwaitLate; capacity 1
 	asking    atomic.Bool          // a question waits for room in quic-go's queue
 	requests  requests
@@ -67,14 +68,14 @@ type waitForAnswer struct {
 }
 
 // StartHeartbeat begins to send and to answer heartbeats, which the peer must have offered. They take the place of the watchdog: the
-// connection ends after Config.IdleTimeout without an answer. A period of 0 follows Config.KeepAlive. Only the first call has
-// an effect.
+// connection ends after Config.IdleTimeout without an answer. A period of 0 follows Config.KeepAlive, and is for an end that
+// does not act on a late answer. Only the first call has an effect.
 func (c *Conn) StartHeartbeat(period time.Duration) {
 	if c.heartbeat.Load() != nil {
 		return
 	}
 	h := &heartbeat{conn: c, period: period, whileIdle: period > 0 || c.cfg.KeepAlive > 0, answeredAt: time.Now()}
-	h.lateness = make(chan context.Context, 1)
+	h.lateness, h.repeats = make(chan context.Context, 1), period > 0
 	if period == 0 {
 		h.period = c.cfg.heartbeatPeriod(c.releaseSocket != nil)
 	}
@@ -238,7 +239,7 @@ func (h *heartbeat) nextQuestion() (flags byte, soFar waitForAnswer) {
 		}
 	}
 	w.deadline, w.pulse, w.peerAcked = min(c.Deadline(), c.IdleTimeout()-w.length), pulse, false
-	if w.left = w.deadline; w.length == 0 {
+	if w.left = w.deadline; w.length == 0 && h.repeats {
 		h.awaitPart((c.Deadline()-leastDeadline)/2 + repeatPause)
 	} else if w.deadline > 0 {
 		h.awaitPart(w.deadline)

@@ -125,11 +125,48 @@ func TestExternalBroker(t *testing.T) {
 		t.Errorf("lossless: %s, want what the admin page says", r.Lossless)
 	}
 
-	s.External.Admin = nil // without a page the counters are unknown: null, not 0
+	s.External.Admin = nil // without a page the counters are unknown: null, not 0. Only the drops are told
 	r = run(t, t.Context(), s)
 	mustBeValid(t, r)
-	if r.Flow.Sent != nil || r.Counts.Dropped.Subscriber != nil {
+	if r.Flow.Sent != nil || r.Counts.Dropped.Writer != nil || !cmp.Equal(r.Counts.Dropped.Subscriber, new(int64(0))) {
 		t.Errorf("flow %+v, dropped %+v without an admin page", r.Flow, r.Counts.Dropped)
+	}
+}
+
+// tinyQueues make a broker drop messages at each of its queues.
+var tinyQueues = []string{
+	"pub_ingress_wait=false", "pub_queue_depth=1", "subscriber_queue_policy=drop_new", "subscriber_queue_capacity=1",
+	"subscriber_lane_queue_policy=drop_new", "subscriber_lane_queue_depth=1",
+}
+
+func TestToldDropsCountUnderEveryLoad(t *testing.T) {
+	racetest.Slow(t)
+	if apart(t) {
+		return
+	}
+	for name, levels := range map[string]string{
+		"flood": "load=flood", "fixed lead": "load=saturate lead=4MiB", "rate": "rate=400000",
+		"a client that drops too": "load=flood client.client_sub_queue_policy=drop_new client.client_sub_queue_capacity=1",
+	} {
+		c := workload.PlannedCase{Case: workload.Case{Payload: 256, Fanout: 2, Publishers: 8, Acks: workload.AcksNone}}
+		for level := range strings.FieldsSeq(levels) {
+			factor, value, _ := strings.Cut(level, "=")
+			if err := c.Set(factor, value); err != nil {
+				t.Fatal(err)
+			}
+		}
+		x := newBrokerIdentity(t).start(t, tinyQueues...)
+		x.Admin = nil
+		s := externalSpec(x, c.Case)
+		s.Sizes.Total, s.Sizes.Warmup = 50_000, 5000
+		r := run(t, t.Context(), s)
+		told, own := optional.OrZero(r.Counts.Dropped.Subscriber), optional.OrZero(r.Counts.Dropped.Client)
+		if told == 0 || told+own != r.Counts.Lost || own > 0 && len(c.Case.ClientSet) == 0 {
+			t.Errorf("%s: of %d lost, the broker has dropped %d and the client %d", name, r.Counts.Lost, told, own)
+		}
+		if f := r.Findings.First(finding.CodeUnaccounted, finding.CodeLost, finding.CodeStoppedWaiting); f.Found() {
+			t.Errorf("%s: %s", name, f.Text)
+		}
 	}
 }
 
@@ -145,10 +182,7 @@ func TestLeadGrowsUntilADrop(t *testing.T) {
 		want outcome
 	}{
 		"lossless": {nil, outcome{}},
-		"dropping": {[]string{
-			"pub_ingress_wait=false", "pub_queue_depth=1", "subscriber_queue_policy=drop_new", "subscriber_queue_capacity=1",
-			"subscriber_lane_queue_policy=drop_new", "subscriber_lane_queue_depth=1",
-		}, outcome{Dropped: true, Bounded: true}},
+		"dropping": {tinyQueues, outcome{Dropped: true, Bounded: true}},
 	} {
 		x := newBrokerIdentity(t).start(t, tt.sets...)
 		x.Admin = nil

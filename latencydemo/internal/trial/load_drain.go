@@ -75,7 +75,7 @@ func (l *load) askForDrops() *role.ServerCounts {
 	switch {
 	case err != nil:
 		return nil
-	case counters == nil && (l.plan.Traits.DropsAsTotal || l.plan.Description.MaxBacklog.UntilDrop):
+	case counters == nil && (l.plan.Traits.DropsAsTotal || l.plan.Description.MaxBacklog.Notices):
 		return &role.ServerCounts{} // the drops that the client library knows of may explain everything
 	}
 	return counters

@@ -98,7 +98,7 @@ func (s *Subscribers) withState(p role.Progress) role.Progress {
 // only every AskDropsEvery.
 func (s *Subscribers) refresh(updated func(i int)) {
 	b := s.board
-	mayDrop := s.plan.Client.ClientSubQueuePolicy != "block" || s.plan.Sizes.MaxBacklog.UntilDrop
+	mayDrop := s.plan.Client.ClientSubQueuePolicy != "block" || s.plan.Sizes.MaxBacklog.Notices
 	askForDrops := mayDrop && time.Since(b.lastDropPoll) >= role.AskDropsEvery
 	if askForDrops {
 		b.lastDropPoll = time.Now()

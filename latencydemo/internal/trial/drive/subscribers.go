@@ -90,7 +90,7 @@ func OpenSubscribers(
 	watched.Settled = func(d runrecord.SubscriptionDelay) { s.delay = d }
 	fillers := Fillers(p)
 	watched.Intact = func(payload []byte) bool { return measure.AnyAccepts(fillers, payload) }
-	watched.DropNotices = p.Sizes.MaxBacklog.UntilDrop
+	watched.DropNotices = p.Sizes.MaxBacklog.Notices
 	if s.system, err = s.hooks.dial(&watched); err != nil {
 		return nil, err
 	}
@@ -317,8 +317,9 @@ type subscriber struct {
 	err         atomic.Pointer[error] // why the subscription ended, unless stop ended it
 
 	// Counters at the end of the warm-up, to be subtracted. warmupDropped is atomic because progress may run during mark.
-	warmupWakeups transport.Wakeups
-	warmupDropped atomic.Uint64
+	warmupWakeups    transport.Wakeups
+	warmupOwnDropped uint64
+	warmupDropped    atomic.Uint64
 }
 
 // mark starts the measurement, and keeps the counters of the warm-up so that they can be subtracted.
@@ -333,7 +334,7 @@ func (s *subscriber) mark(startNs int64) {
 		}
 	}
 	counts := s.counts()
-	s.warmupWakeups = counts.Wakeups
+	s.warmupWakeups, s.warmupOwnDropped = counts.Wakeups, counts.OwnDropped
 	s.warmupDropped.Store(counts.Dropped)
 }
 
@@ -341,6 +342,7 @@ func (s *subscriber) mark(startNs int64) {
 func (s *subscriber) result() role.ReceiverResult {
 	counts := s.counts()
 	counts.Dropped -= s.warmupDropped.Load()
+	counts.OwnDropped -= s.warmupOwnDropped
 	counts.Wakeups.Sub(s.warmupWakeups)
 	id, localAddr := s.idAndAddr()
 	var spells [][]role.Spell

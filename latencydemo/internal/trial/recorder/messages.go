@@ -227,8 +227,9 @@ func (j *job) reportedDrops(receivers []role.ReceiverResult) measure.Reported {
 	seenByBroker, atEnd, atMark := j.seenByBroker(), j.Results.Counters.Index(), j.WarmupCounters.Index()
 	for _, r := range receivers {
 		drops := runrecord.Dropped{Client: new(int64(r.Counts.Dropped))}
-		if j.ReadSystem().Traits().ServerDrops || j.Description.MaxBacklog.UntilDrop {
-			drops.Subscriber, drops.Client = drops.Client, new(int64(0))
+		if j.ReadSystem().Traits().ServerDrops || j.Description.MaxBacklog.Notices {
+			own := min(r.Counts.OwnDropped, r.Counts.Dropped)
+			drops.Subscriber, drops.Client = new(int64(r.Counts.Dropped-own)), new(int64(own))
 		}
 		remote := cmp.Or(seenByBroker[r.LocalAddr], r.LocalAddr)
 		if final := atEnd.Find(r.Subscription, remote); final != nil {

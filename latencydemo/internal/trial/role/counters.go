@@ -54,7 +54,8 @@ func (c PublisherCounts) Since(atMark PublisherCounts) PublisherCounts {
 
 // SubscriptionCounts holds the subscribing client's counters for one subscription.
 type SubscriptionCounts struct {
-	Dropped        uint64            `json:"dropped"`          // messages that the client itself dropped, at checkpoint 7
+	Dropped        uint64            `json:"dropped"`          // messages that the client knows to be dropped
+	OwnDropped     uint64            `json:"own_dropped"`      // those of Dropped that Felix's client has dropped, and not its broker
 	QueueHighWater int               `json:"queue_high_water"` // frames
 	Wakeups        transport.Wakeups `json:"wakeups"`          // wake-ups of the goroutine that reads from the network
 }

@@ -108,7 +108,7 @@ type Access struct {
 	Tag *uint32 `json:"tag,omitempty"`
 	// Intact reports whether a message of the load has the content that it was given. It is nil before the load.
 	Intact func(payload []byte) bool `json:"-"`
-	// DropNotices makes a subscription count as dropped what the server tells it of. See runplan.SafeBacklog.UntilDrop.
+	// DropNotices makes a subscription count as dropped what the server tells it of. See runplan.SafeBacklog.Notices.
 	DropNotices bool `json:"-"`
 
 	Guard *harm.Guard `json:"-"` // of the runner; nil in other processes, and if there is nothing to guard

@@ -11,8 +11,9 @@ type SafeBacklog struct {
 	PerStream int64
 	Shared    int64 // of all streams together
 	Assumed   bool  // the server has not told its settings, so these are the limits of its defaults
-	// UntilDrop says that the lead keeps to these assumed limits only once a message is missing. The server tells each subscriber
-	// how many it has dropped, and those are no fault, because the bench has risked them.
+	// Notices says that the server's drops are counted by what it tells each subscriber. They are no fault, because it may be set to drop.
+	Notices bool
+	// UntilDrop says that the lead keeps to these assumed limits only once a message is missing. It needs Notices.
 	UntilDrop bool
 }
 

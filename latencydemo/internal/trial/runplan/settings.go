@@ -220,7 +220,7 @@ func (p *Plan) PromisesLossless() bool {
 	}
 	// A server that the user configured may be known to drop messages despite the lossless policy.
 	// Such a server only has to count its drops.
-	if p.UsersServer && (p.Lossless == runrecord.LosslessNo || p.Description.MaxBacklog.UntilDrop) {
+	if p.UsersServer && (p.Lossless == runrecord.LosslessNo || p.Description.MaxBacklog.Notices) {
 		return false
 	}
 	return true

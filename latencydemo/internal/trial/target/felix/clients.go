@@ -195,7 +195,7 @@ func (f felixSubscribers) Close(ctx context.Context) error { return closeTogethe
 // felixSubscription implements driver.Subscription.
 type felixSubscription struct {
 	*client.Subscription
-	missed *atomic.Uint64 // the broker's drops, or nil if its counters tell them
+	missed *atomic.Uint64 // the drops of broker and client, or nil if the broker's counters tell its own
 }
 
 // Run passes each batch of messages to deliver until reading fails. It always returns an error: a
@@ -234,7 +234,7 @@ func (f felixSubscription) Dropped() uint64 {
 
 func (f felixSubscription) Counts() role.SubscriptionCounts {
 	s := f.Stats()
-	return role.SubscriptionCounts{Dropped: f.Dropped(), QueueHighWater: s.QueueHighWater, Wakeups: s.Wakeups}
+	return role.SubscriptionCounts{Dropped: f.Dropped(), OwnDropped: s.DroppedMsgs, QueueHighWater: s.QueueHighWater, Wakeups: s.Wakeups}
 }
 
 // dialAll connects one client per tenant to the broker. role is "publisher" or "subscriber".

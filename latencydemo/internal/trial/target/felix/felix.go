@@ -81,13 +81,14 @@ func (t Target) setDrops(broker dropSettings) {
 		!optional.OrZero(broker.unackedWait), mayDrop(broker.queuePolicy), mayDrop(broker.writerPolicy))
 	safe := &t.Description.MaxBacklog
 	safe.Assumed = broker == dropSettings{}
-	safe.UntilDrop = safe.Assumed && t.gapsAreDrops()
+	safe.Notices = safe.Assumed && !workload.Has(&t.Case, workload.PlannedOutage) // a subscriber also misses what an outage has cost
+	safe.UntilDrop = safe.Notices && t.gapsAreDrops()
 }
 
 // gapsAreDrops reports whether the load has an automatic lead, and only a drop by the broker can keep a message from a subscriber.
 func (t Target) gapsAreDrops() bool {
 	c := &t.Case
-	plain := !workload.Has(c, workload.PlannedOutage) && !workload.Has(c, workload.PublishingSubscribers) && !c.Interleaved()
+	plain := !workload.Has(c, workload.PublishingSubscribers) && !c.Interleaved()
 	return plain && c.Load == workload.LoadSaturate && c.Lead == 0 && t.Lossless == runrecord.LosslessAlmost
 }
 

@@ -152,7 +152,7 @@ func annotationLevel(r gate.Result) string {
 	outcome, _ := r.Why()
 	ends, hasEnds := gate.BaseAndHead(r)
 	switch {
-	case r.Evidence().BreakHead(), hasEnds && ends.LooksWorse:
+	case r.Evidence().BreakHead(), hasEnds && (ends.LooksWorse || ends.TooFewPairs):
 		return "error"
 	case outcome == verdict.Pass:
 		return "notice"

@@ -38,3 +38,12 @@ func TestFigureThatLooksWorseIsAnError(t *testing.T) {
 		}
 	}
 }
+
+func TestTooFewPairsAreAnError(t *testing.T) {
+	r := gate.TwoArms{Verdict: &verdict.Verdict{Outcome: verdict.Inconclusive, TooFewPairs: true}}
+	var text strings.Builder
+	err := writeResult(&text, r, nil, newFormatFlag("json"), false)
+	if level := annotationLevel(r); err != nil || level != "error" || !strings.Contains(text.String(), `"too_few_pairs": true`) {
+		t.Errorf("level %s, %v\n%s", level, err, &text)
+	}
+}

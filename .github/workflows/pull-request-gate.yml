@@ -1,8 +1,9 @@
 # Judges the head of a pull request against the commit that it started from.
 # A runner of your own needs version 2.327.1 or later, because the actions use Node 24.
 #
-# The job is red after the exit codes 1 and 2, and after 3 if head had a fault, or if a figure looks worse and the gate file does
-# not set on_inconclusive. Any other 3 only warns, because people learn to ignore a red that comes from noise.
+# The job is red after the exit codes 1 and 2, and after 3 if head had a fault, if a proved load has fewer than two pairs, or if a
+# figure looks worse and the gate file does not set on_inconclusive. Any other 3 only warns, because people learn to ignore a red that
+# comes from noise.
 #
 # - It runs the code of the pull request, so never trigger it with pull_request_target.
 # - The gate file comes from the target branch, so merge a waiver before the change that needs it. Or set the label
@@ -23,7 +24,8 @@ permissions:
   pull-requests: write
 
 concurrency:
-  group: gate-${{ github.ref }}
+  # Any other label has a group of its own, so that it cancels no run that accepts.
+  group: gate-${{ github.ref }}-${{ github.event.label.name != 'accept-regression' && github.event.label.name || '' }}
   cancel-in-progress: true
 
 jobs:
@@ -87,7 +89,7 @@ jobs:
           scripts/build ./analysis
           .bin/analysis gate --format github | tee "$RUNNER_TEMP/annotations" || true
           .bin/analysis gate --format comment > "$RUNNER_TEMP/comment.md" || true
-          # Noise is a warning. A figure that looks worse is an error, and so is a fault of head. The label needs a pass.
+          # Noise is a warning. A figure that looks worse, too few pairs and a fault of head are errors. The label needs a pass.
           if [ "$code" -eq 3 ] && [ -z "$ACCEPTED" ] && grep -q '^::warning' "$RUNNER_TEMP/annotations"; then
             code=0
           fi

@@ -41,6 +41,7 @@ func TestWhenTheLabelCounts(t *testing.T) {
 		for _, tt := range []struct{ event, action, label, sender, output, log string }{
 			{"pull_request", "labeled", label, "writer", "reason=writer has set the label accept-regression at commit c2\n", ""},
 			{"pull_request", "labeled", label, "owner", "reason=owner has set the label accept-regression at commit c2\n", ""},
+			{"pull_request", "labeled", "Accept-Regression", "owner", "reason=owner has set the label accept-regression at commit c2\n", ""},
 			{"pull_request", "labeled", label, "triager", "", "no write access"},
 			{"pull_request", "labeled", label, "stranger", "", "no write access"},
 			{"pull_request", "labeled", label, "silent", "", "no write access"},
@@ -85,6 +86,16 @@ func TestNoLabelSkipsTheGate(t *testing.T) {
 	for _, file := range []string{".github/workflows/pull-request-gate.yml", "scripts/github-workflows/your-broker.yml"} {
 		if job := jobsOf(t, file)["gate"]; job.If != "" || !strings.Contains(string(readFile(t, file)), "synchronize, reopened, labeled]") {
 			t.Errorf("%s: want a run after each push and each label, but the condition is %q, or an event is missing", file, job.If)
+		}
+	}
+}
+
+// A run cancels the others of its group, so that of another label must not share it with the accepting run.
+func TestNoLabelCancelsTheAcceptingRun(t *testing.T) {
+	const otherLabel = "${{ github.event.label.name != 'accept-regression' && github.event.label.name || '' }}"
+	for _, file := range []string{".github/workflows/pull-request-gate.yml", "scripts/github-workflows/your-broker.yml", "docs/reference/ci.md"} {
+		if group := regexp.MustCompile(`(?s)group:.*?cancel-in-progress`).Find(readFile(t, file)); !strings.Contains(string(group), otherLabel) {
+			t.Errorf("%s: %s", file, group)
 		}
 	}
 }

@@ -241,6 +241,7 @@ func TestActionGate(t *testing.T) {
 		{"inconclusive", "tip", []string{"CODE=3"}, 0, "inconclusive", "annotations"},
 		{"a fault of head", "tip", []string{"CODE=3", "LEVEL=error"}, 3, "fault", "::error"},
 		{"undecided, and looks worse", "tip", []string{"CODE=3", "LEVEL=error", `JSON={"looks_worse": true}`}, 3, "looks-worse", "on_inconclusive"},
+		{"too few pairs", "tip", []string{"CODE=3", "LEVEL=error", `JSON={"too_few_pairs": true}`}, 3, "too-few-pairs", "raise --budget"},
 		{"accepted", "tip", accepted("CODE=0"), 0, "accepted", "<--accept><by a label>"},
 		{"accepted, but head is to blame", "tip", accepted("CODE=1"), 1, "regression", ""},
 		{"accepted, but not judged", "tip", accepted("CODE=2"), 2, "error", ""},

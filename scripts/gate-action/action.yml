@@ -38,7 +38,7 @@ inputs:
 
 outputs:
   verdict:
-    description: pass, accepted, regression, looks-worse, fault, inconclusive, error, or skipped for a first commit.
+    description: pass, accepted, regression, looks-worse, too-few-pairs, fault, inconclusive, error, or skipped for a first commit.
     value: ${{ steps.gate.outputs.verdict }}
   session:
     description: The directory with report.html and the records.

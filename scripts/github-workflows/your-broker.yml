@@ -11,7 +11,10 @@ permissions:
   pull-requests: write
 
 concurrency:
-  group: performance-gate-${{ github.event.pull_request.number || github.sha }}
+  # Any other label has a group of its own, so that it cancels no run that accepts.
+  group: >-
+    performance-gate-${{ github.event.pull_request.number || github.sha }}
+    ${{ github.event.label.name != 'accept-regression' && github.event.label.name || '' }}
   cancel-in-progress: true
 
 jobs:

@@ -121,3 +121,39 @@ func TestWhenAnUndecidedGateLooksWorse(t *testing.T) {
 		})
 	}
 }
+
+func TestEachProvedLoadNeedsTwoPairs(t *testing.T) {
+	for _, tt := range []struct {
+		name, file         string
+		first, rest, scout int // pairs
+		want               bool
+	}{
+		{"one pair of each", "{}", 1, 1, 1, true},
+		{"one load with one pair", "{}", 1, 3, 1, true},
+		{"two pairs of each", "{}", 2, 2, 1, false},
+		{"a scout without a pair", "{}", 2, 2, 0, false},
+		{"with a file that says neutral", "on_inconclusive: neutral", 1, 1, 1, true},
+		{"with a file that says pass", "on_inconclusive: pass", 1, 1, 1, true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			g, err := gate.ParseFile("gate.yml", []byte(tt.file), builtInSpec(t).Now)
+			if err != nil {
+				t.Fatal(err)
+			}
+			cases, scouts := quiet(ratios{{1}}).Cases, addScouts(&g.Spec, 1).Cases
+			for i := range cases {
+				cases[i].Pairs = cases[i].Pairs[:1+tt.rest] // the first warms up
+			}
+			cases[0].Pairs = cases[0].Pairs[:1+tt.first]
+			if tt.scout > 0 {
+				scouts[0].Pairs = scouts[0].Pairs[:1+tt.scout]
+				cases = append(cases, scouts...)
+			}
+			v := verdict.Gate(g.Spec, cases)
+			outcome(t, v, verdict.Inconclusive)
+			if diff := cmp.Diff(tt.want, strings.Contains(jsonOf(t, &v), `"too_few_pairs"`)); diff != "" {
+				t.Errorf("%s%q", diff, v.Reasons)
+			}
+		})
+	}
+}

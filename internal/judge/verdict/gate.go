@@ -32,7 +32,15 @@ func decide(spec Spec, cases []pairing.PairedCase, ended bool) Verdict {
 	j.finish()
 	j.addEvidence(&s, cases, faults)
 	j.LooksWorse = j.Outcome == Inconclusive && !s.ChoseInconclusive && !faults.BreakHead() && slices.ContainsFunc(j.Metrics, MetricResult.IsOpenAndWorse)
+	j.TooFewPairs = j.Outcome == Inconclusive && !faults.BreakHead() && j.lacksPairs()
 	return j.Verdict
+}
+
+// lacksPairs reports whether a case that must be proved has too few valid pairs to look worse.
+func (j *judge) lacksPairs() bool {
+	unmeasured := j.unmeasuredScouts()
+	return slices.ContainsFunc(j.provedCases(), func(e examinedCase) bool { return !e.isLong && len(e.validPairs) < agreeingPairs }) ||
+		slices.ContainsFunc(j.spec.Scouts, func(l ScoutLoad) bool { return j.spec.proves(l) && slices.Contains(unmeasured, l.Case) })
 }
 
 // IsOpenAndWorse reports whether an undecided metric looks worse in more than one pair: by the scouts' rule if it follows that, and

@@ -34,6 +34,9 @@ type Verdict struct {
 	// LooksWorse says that CI should refuse an inconclusive gate for a figure that looks worse. It is false if the gate file says what
 	// becomes of such a gate, and if Faults.BreakHead, which is the graver reason.
 	LooksWorse bool `json:"looks_worse,omitempty"`
+	// TooFewPairs says that CI should refuse an inconclusive gate, because a proved case has too few valid pairs to look worse. It is
+	// false if Faults.BreakHead.
+	TooFewPairs bool `json:"too_few_pairs,omitempty"`
 	// Accepted is that of the Spec.
 	Accepted string `json:"accepted,omitempty"`
 

@@ -142,6 +142,9 @@ func TestSessionsBesideABase(t *testing.T) {
 		{"the base gets a setting", fromSeventh(night{ratio: 1}, night{ratio: 1.2, describe: func(x *gate.Experiment) {
 			x.Arms[0].Set = []string{"env.GOGC=400"}
 		}}), []answer{{judge, 3, "from 00941600f to 00941600f env.GOGC=400"}}, ""},
+		{"the base has a hidden word", func(day int) night { return night{ratio: step(day).ratio, describe: serves("4")} }, []answer{{judge, 1, seventh}}, ""},
+		{"a hidden word of the base changes", fromSeventh(night{ratio: 1, describe: serves("4")}, night{ratio: 1.2, describe: serves("8")}),
+			[]answer{{judge, 3, "built, started or set up otherwise"}}, ""},
 		{"the base is built with a newer bench", fromSeventh(night{ratio: 1}, night{ratio: 1.1, describe: func(x *gate.Experiment) {
 			x.BenchInBase, x.Arms[0].Build.Dirty, x.Arms[0].Build.TreeDigest = true, new(true), new(treeOf("f"))
 		}}), []answer{{judge, 1, seventh}}, ""},
@@ -209,4 +212,11 @@ func allCharts(t *testing.T, dir string) string {
 		all = append(all, svg...)
 	}
 	return string(all)
+}
+
+// serves describes a base that is built from a commit, and started with a number that is not known to be harmless.
+func serves(number string) func(*gate.Experiment) {
+	return func(x *gate.Experiment) {
+		x.Arms[0].Serve, x.Arms[0].ServeDir = "./server {port} --shards 1"+number, "base"
+	}
 }

@@ -244,7 +244,7 @@ func TestABResumeTakesSecretsAgain(t *testing.T) {
 	b.stopped(syscall.SIGINT, append(arms, "--bin", executable(t), "--gate", b.gateFile(oneCell), "--session-dir", dir)...)
 	b.env = append(b.env, "FAKE_AB=all:tell-pass")
 	code, _, stderr := b.call("ab", "--resume", dir, arms[0], arms[1])
-	if want := "--arm 'a:env.DB_PASS=***' --arm 'b:env.DB_PASS=***'\n"; code != 2 || !strings.HasSuffix(stderr, want) {
+	if want := "--arm 'a:env.DB_PASS=***1' --arm 'b:env.DB_PASS=***2'\n"; code != 2 || !strings.HasSuffix(stderr, want) {
 		t.Errorf("with one of two secrets: exit code %d, want 2 and %q:\n%s", code, want, stderr)
 	}
 	code, stdout, stderr := b.call(append([]string{"ab", "--resume", dir}, arms...)...)

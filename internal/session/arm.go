@@ -15,6 +15,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
+	"felix/internal/small/secret"
 )
 
 // Arm is something to measure: a build of latencydemo with its environment and its workloads. A comparison has
@@ -46,6 +47,9 @@ type Arm struct {
 	// is nil, Grid has all its cases from the start.
 	AtRate func(rate float64) workload.PlannedCase
 
+	// Labels has, by name, what is stored in place of those values of Env that may be secrets.
+	Labels map[string]string
+
 	without   []string       // the variables that Environ leaves out
 	caseByKey map[string]int // cache for findCase: case key -> index in Grid.Cells; nil = must be rebuilt
 }
@@ -62,7 +66,11 @@ func (a *Arm) Environ(ofSession ...string) []string {
 
 // environOf returns Environ with the variables of a case.
 func (a *Arm) environOf(c *workload.PlannedCase, ofSession ...string) []string {
-	return a.Environ(slices.Concat(ofSession, phrase.Assignments(c.Env))...)
+	env := slices.Concat(ofSession, phrase.Assignments(c.Variables()))
+	if hidden := slices.Concat(c.Labelled(), slices.Sorted(maps.Keys(a.Labels))); len(hidden) > 0 {
+		env = append(env, secret.HiddenEnv+"="+strings.Join(hidden, " "))
+	}
+	return a.Environ(env...)
 }
 
 // recordedEnv returns the variables of a record of c: those that are known to matter, and all that the case sets.
@@ -72,8 +80,13 @@ func (a *Arm) recordedEnv(c *workload.PlannedCase) map[string]string {
 	return env
 }
 
-// checkVariables returns an error if the arm would override a variable of the case, whose name would then be wrong.
+// checkVariables returns an error if a label of the case has no value, or if the arm would override a variable of the case, whose name would then be wrong.
 func (a *Arm) checkVariables(c *workload.PlannedCase) error {
+	for _, name := range c.Labelled() {
+		if c.Hidden[name] == "" {
+			return cli.Usagef("give the value itself", "case %q: %s%s=%s only stands for a value", c.Name, workload.VariablePrefix, name, c.Env[name])
+		}
+	}
 	for _, variable := range a.Env {
 		if name, _, _ := strings.Cut(variable, "="); c.Env[name] != "" {
 			return cli.Usagef("set it in the grid or by a flag", "case %q: %s%s is set twice", c.Name, workload.VariablePrefix, name)

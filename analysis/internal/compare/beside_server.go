@@ -37,10 +37,13 @@ type Build struct {
 func buildOf(s *store.Session, x *gate.Experiment, arm int, c *bycase.MeasuredCase) Build {
 	a := &x.Arms[arm]
 	target := optional.OrZero(a.Target)
-	b := Build{serve: a.Serve, setup: secret.Seal(target.Setup), address: target.Broker}
+	b := Build{serve: a.Identity, setup: secret.Seal(target.Setup), address: target.Broker}
+	if a.Identity == "" {
+		b.serve = secret.Identity(a.Serve)
+	}
 	commit := store.Revision{Commit: optional.OrZero(a.Build.Commit)}.Short()
 	switch isFelix := c.Case.System == workload.SystemFelix && a.Serve == "" && !target.Running(); {
-	case secret.HidesSetting(a.Serve):
+	case a.Identity == "" && secret.HidesSetting(a.Serve), slices.ContainsFunc(a.Set, secret.HidesLevel):
 	case a.ServeDir != "": // built from a commit of another repository
 		b.name = commit
 	case isFelix:

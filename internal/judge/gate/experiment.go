@@ -17,6 +17,7 @@ import (
 	"felix/internal/plan/grid"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 	"felix/internal/small/secret"
 )
@@ -142,6 +143,7 @@ type Arm struct {
 	BenchBuild *runrecord.Build `json:"bench_build,omitempty"` // describes Binary if Build does not
 	Without    []string         `json:"without,omitempty"`     // settings omitted because Broker lacks them
 	Serve      string           `json:"serve,omitempty"`       // command that starts the server
+	Identity   string           `json:"identity,omitempty"`    // tells commands apart in which Serve masks words; see secret.Identity
 	ServeDir   string           `json:"serve_dir,omitempty"`   // working directory of the server, if it was built from a commit
 
 	Target *deployment.Target `json:"target,omitempty"` // the server that the user has named, without secrets
@@ -182,7 +184,11 @@ func (x *Experiment) Write(dir string) error {
 	stored.Arms = slices.Clone(x.Arms)
 	for i := range stored.Arms {
 		a := &stored.Arms[i]
-		a.Set, a.Serve = a.MaskedSet(), secret.Command(a.Serve)
+		serve := secret.Command(a.Serve, optional.OrZero(a.Target).Dir(), filepath.Join(dir, a.ServeDir))
+		if secret.HidesSetting(serve) && !secret.HidesSetting(a.Serve) {
+			a.Identity = secret.Identity(a.Serve)
+		}
+		a.Set, a.Serve = a.MaskedSet(), serve
 		if a.Target != nil {
 			a.Target = new(a.Target.WithoutSecrets())
 		}

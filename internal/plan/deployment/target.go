@@ -206,7 +206,7 @@ func (t Target) Args() []string {
 func (t Target) WithoutSecrets() Target {
 	for _, o := range options {
 		if value := o.field(&t); *value != "" {
-			*value = secret.Args([]string{"--" + o.name, *value})[1]
+			*value = secret.Args([]string{"--" + o.name, *value, "--serve-dir", t.Dir()})[1]
 		}
 	}
 	return t
@@ -223,13 +223,12 @@ func (t Target) Restore(again Target, environ []string) (Target, error) {
 		file, fileErr = readFile(name, environ)
 		sources = append(sources, file)
 	}
-	stored := t.WithoutSecrets() // an older release has masked less
 	for _, o := range options {
 		value := o.field(&t)
 		if !secret.IsMasked(*value) {
 			continue
 		}
-		at := slices.IndexFunc(sources, func(s Target) bool { return *o.field(new(s.WithoutSecrets())) == *o.field(&stored) })
+		at := slices.IndexFunc(sources, func(s Target) bool { return secret.Fits("--"+o.name, *value, *o.field(&s)) })
 		switch {
 		case at >= 0:
 			*value = *o.field(&sources[at])

@@ -179,7 +179,16 @@ func (s *gridSpec) newCase(block int, chosen combination) (expandedCase, error) 
 		}
 		return expandedCase{}, errorIn(s.whereInvalid(block, setBy, err), hint, "case %s: %v", chosen, err)
 	}
-	return expandedCase{PlannedCase: planned, block: block, stated: chosen.levelsByFactor()}, nil
+	stated := chosen.levelsByFactor()
+	for name, value := range planned.Env {
+		factor := workload.VariablePrefix + name
+		if label := s.label(factor, value); label != value {
+			if planned.Label(name, label); stated[factor] != "" {
+				stated[factor] = label
+			}
+		}
+	}
+	return expandedCase{PlannedCase: planned, block: block, stated: stated}, nil
 }
 
 // origins maps each factor that a case sets to the choice that has set it.

@@ -109,12 +109,18 @@ func TestVariablesAreFactors(t *testing.T) {
 		want    []string
 		refusal string
 	}{
-		{want: []string{"env.OPTS=-a·-b", "env.OPTS=-c"}},
+		{want: []string{"env.OPTS=***1", "env.OPTS=***2"}},
 		{choice: grid.Choice{Set: []string{"env.OPTS=x", "env.GOGC=100,10"}}, want: []string{"env.GOGC=100", "env.GOGC=10"}},
-		{choice: grid.Choice{Only: []string{"env.OPTS=-c"}}, want: []string{"env.OPTS=-c"}},
+		{choice: grid.Choice{Only: []string{"env.OPTS=-c"}}, want: []string{"env.OPTS=***2"}},
+		{choice: grid.Choice{Only: []string{"env.OPTS=***1"}}, want: []string{"env.OPTS=***1"}},
+		{choice: grid.Choice{Set: []string{"env.OPTS=always,no,4KiB,s3cret"}}, want: []string{"env.OPTS=always", "env.OPTS=no", "env.OPTS=4KiB", "env.OPTS=***"}},
+		{
+			choice: grid.Choice{Set: []string{"env.OPTS=hunter"}}, // which is not compared
+			want:   []string{"payload=256 batch=1 fanout=1 load=closed acks=per_message awake=on waits=delivery env.OPTS=***"},
+		},
 		{choice: grid.Choice{Set: []string{"env.1X=1"}}, refusal: "cannot be set"},
-		{choice: grid.Choice{Set: []string{"env.DB_PASS=a,b"}}, refusal: "export the variable"},
-		{choice: grid.Choice{Set: []string{"env.DB=postgres://me:s3cret@db"}}, refusal: "export the variable"},
+		{choice: grid.Choice{Set: []string{"env.OPTS=1", "env.PW=a,b"}}, want: []string{"env.PW=***1", "env.PW=***2"}},
+		{choice: grid.Choice{Set: []string{"env.OPTS=postgres://me:s3cret@db,none"}}, want: []string{"env.OPTS=***", "env.OPTS=none"}},
 	} {
 		g, err := grid.Read("g.yml", []byte("why: a test\nblocks:\n  - factors: {env.OPTS: [-a -b, -c]}\n"))
 		if err != nil {

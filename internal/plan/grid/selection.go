@@ -188,7 +188,7 @@ func (s *gridSpec) distinctLevels(cases []expandedCase, factor string) []string 
 func (s *gridSpec) match(f filter, level string) (wanted string, ok bool) {
 	canonical := s.levels.canonical(f.factor, level)
 	for _, candidate := range f.levels {
-		if s.levels.canonical(f.factor, candidate) == canonical {
+		if s.levels.canonical(f.factor, candidate) == canonical || s.label(f.factor, candidate) == s.label(f.factor, level) {
 			return candidate, true
 		}
 	}

@@ -153,7 +153,7 @@ func (g *Grid) addSuspects() error {
 			continue
 		}
 		if cell, _, ok := s.changedCase(g.Cells[0], []assignment{{factor: l.Factor, level: defaultLevel}}); ok {
-			g.addSuspect(Suspect{Name: undoName, Group: undoGroup, Change: []string{workload.Word(l.Factor, l.Text)}, Undoes: true}, cell)
+			g.addSuspect(Suspect{Name: undoName, Group: undoGroup, Change: []string{workload.Word(l.Factor, s.label(l.Factor, l.Text))}, Undoes: true}, cell)
 		}
 	}
 	for _, row := range s.investigation.suspects {
@@ -237,7 +237,7 @@ func (s *gridSpec) changedCase(base workload.PlannedCase, changes []assignment) 
 			}
 		}
 		if base.Level(l.Factor) != l.Text {
-			words = append(words, workload.Word(l.Factor, l.Text))
+			words = append(words, workload.Word(l.Factor, s.label(l.Factor, l.Text)))
 		}
 		if l.Text == defaultLevel {
 			l.Text = ""
@@ -275,7 +275,7 @@ func (s *gridSpec) caseWith(base workload.PlannedCase, levels []Level) (workload
 	})
 	changed.flags = append(changed.flags, slices.DeleteFunc(slices.Clone(levels), func(l Level) bool { return l.Text == "" })...)
 	c, err := changed.newCase(0, changed.blocks[0].combinations()[0])
-	base.Case, base.Env = c.Case, c.Env
+	base.Case, base.Env, base.Hidden = c.Case, c.Env, c.Hidden
 	return base, err
 }
 

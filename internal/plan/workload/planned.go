@@ -38,6 +38,8 @@ type PlannedCase struct {
 	Varied []string `json:"varied,omitempty"`
 	// Env holds the variables that the trials of the case get, by name. Key includes them.
 	Env map[string]string `json:"env,omitempty"`
+	// Hidden holds the values of which Env has only labels. A case that was read lacks them, and shares the map with its copies.
+	Hidden map[string]string `json:"-"`
 }
 
 // plainCase is a PlannedCase without its methods.
@@ -53,6 +55,9 @@ func (c PlannedCase) MarshalJSON() ([]byte, error) {
 func (c *PlannedCase) UnmarshalJSON(data []byte) error {
 	err := json.Unmarshal(data, (*plainCase)(c))
 	c.Name, c.Case = secret.Key(c.Name), c.Case.Restored()
+	if len(c.Labelled()) > 0 {
+		c.Hidden = map[string]string{}
+	}
 	return err
 }
 

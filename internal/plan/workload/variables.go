@@ -2,7 +2,9 @@ package workload
 
 import (
 	"errors"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 
 	"felix/internal/machine/lock"
@@ -19,13 +21,30 @@ func IsSettableVariable(name string) bool {
 	return variableName.MatchString(name) && name != lock.HeldEnv
 }
 
-// checkVariable returns an error unless a case can have the variable. Its value becomes part of the case's key.
+// checkVariable returns an error unless a case can have the variable.
 func checkVariable(name, value string) error {
-	switch variable := name + "=" + value; {
-	case !IsSettableVariable(name) || strings.ContainsAny(value, "\x00\t\r\n"):
+	if !IsSettableVariable(name) || strings.ContainsAny(value, "\x00\t\r\n") {
 		return errors.New("this variable cannot be set")
-	case secret.Variable(variable) != variable:
-		return errors.New("a secret cannot be a level, because levels name the cases: export the variable instead")
 	}
 	return nil
+}
+
+// Label makes the case store and show a label in place of the value of a variable; see secret.Labels.
+func (c *PlannedCase) Label(name, label string) {
+	env, hidden := maps.Clone(c.Env), map[string]string{name: c.Env[name]} // copies of the case share the maps
+	maps.Copy(hidden, c.Hidden)
+	env[name], c.Env, c.Hidden = label, env, hidden
+}
+
+// Variables returns the values of the variables that the trials of the case get, by name.
+func (c *PlannedCase) Variables() map[string]string {
+	env := map[string]string{}
+	maps.Copy(env, c.Env)
+	maps.Copy(env, c.Hidden)
+	return env
+}
+
+// Labelled returns the names of the variables of which Env has only a label, in order.
+func (c *PlannedCase) Labelled() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.Env)), func(name string) bool { return !secret.IsLabel(c.Env[name]) })
 }

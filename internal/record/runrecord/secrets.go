@@ -31,7 +31,7 @@ func (r *Record) HideSecrets() {
 	}
 	r.Env = maps.Clone(r.Env)
 	for name, value := range r.Env {
-		if secret.IsName(name) {
+		if secret.IsName(name) && !secret.IsLabel(value) {
 			delete(r.Env, name) // as MeasuredEnv does
 		} else {
 			r.Env[name] = strings.TrimPrefix(secret.Variable(name+"="+value), name+"=")

@@ -12,9 +12,12 @@ import (
 // the name of a file, and stays.
 func Args(args []string) []string { return new(finder).args(args) }
 
-// Command returns a shell command, such as that of --serve, with the secrets masked, and the values of its variables unless
-// they are known to be harmless. A reference such as --pass "$PW" stays.
-func Command(command string) string { return new(finder).shell(command) }
+// Command returns a shell command, such as that of --serve, with each word masked that is not known to be harmless. A
+// reference such as --pass "$PW" stays, and so does the name of a file in the working directory or in one of dirs.
+func Command(command string, dirs ...string) string {
+	f := finder{dirs: dirs}
+	return f.flagValue("--serve", command)
+}
 
 // Variable returns NAME=VALUE with the secrets of the value masked.
 func Variable(variable string) string { return new(finder).variable(variable) }
@@ -22,18 +25,28 @@ func Variable(variable string) string { return new(finder).variable(variable) }
 // Options returns a text that may have options and addresses, but is no shell command, with the secrets masked.
 func Options(text string) string { return new(finder).command(text) }
 
-// HidesSetting reports whether command has lost the value of a variable that need not be a secret. Two commands that look alike
-// may then start different servers.
+// HidesSetting reports whether command has lost a word that need not be a secret. Two commands that look alike may then start
+// different servers.
 func HidesSetting(command string) bool {
-	return slices.ContainsFunc(maskedVariable.FindAllStringSubmatch(command, -1), func(m []string) bool { return !IsName(m[1]) })
+	const filler = "Filler"
+	return strings.Contains(Options(strings.ReplaceAll(command, Mask, "user:"+filler)), filler)
 }
 
-var maskedVariable = regexp.MustCompile(`(\w+)\+?=\*\*\*(?:[^@]|$)`)
+// Identity returns a text that is equal for two commands if they differ only in recognized secrets. It is sealed unless all is
+// known to be harmless.
+func Identity(command string) string {
+	strict := finder{ignoresFiles: true}
+	if command = Options(command); strict.flagValue("--serve", command) == command {
+		return command
+	}
+	return Seal(command)
+}
 
 // IsMasked reports whether text has lost a secret to Args, Command or Variable.
 func IsMasked(text string) bool { return strings.Contains(text, Mask) }
 
 func (f *finder) args(args []string) []string {
+	f.dirs, f.labels = slices.Concat(valuesOf(args, "--serve-dir"), valuesOf(args, "--repo")), labelsOfArms(args)
 	masked := slices.Clone(args)
 	for i, arg := range args {
 		flag, value, joined := strings.Cut(arg, "=")
@@ -49,11 +62,23 @@ func (f *finder) args(args []string) []string {
 	return masked
 }
 
+// valuesOf returns the values that args give a flag.
+func valuesOf(args []string, flag string) (values []string) {
+	for i, arg := range args {
+		if value, joined := strings.CutPrefix(arg, flag+"="); joined {
+			values = append(values, value)
+		} else if i > 0 && args[i-1] == flag {
+			values = append(values, arg)
+		}
+	}
+	return values
+}
+
 // flagValue masks the value of one of our own flags.
 func (f *finder) flagValue(flag, value string) string {
 	switch flag {
 	case "--serve", "--build":
-		return f.shell(value)
+		return f.onlyHarmless(f.shell(value))
 	case "--launch":
 		return f.seal(strings.Join(strings.Fields(value), " "))
 	case "--setup", "--fault":
@@ -61,7 +86,11 @@ func (f *finder) flagValue(flag, value string) string {
 	case "--limit", "--case":
 		return Key(value)
 	case "--set", "--only":
-		if factor, list, _ := strings.Cut(value, "="); factor == "setup" || factor == "fault" {
+		factor, list, hasLevels := strings.Cut(value, "=")
+		if name, ok := strings.CutPrefix(factor, variablePrefix); ok && hasLevels {
+			return factor + "=" + f.levelList(flag, name, list)
+		}
+		if factor == "setup" || factor == "fault" {
 			return factor + "=" + strings.Join(phrase.Each(strings.Split(list, ","), func(level string) string {
 				return changeLevel(factor, level, f.seal)
 			}), ",")
@@ -78,7 +107,14 @@ func (f *finder) flagValue(flag, value string) string {
 	}
 	settings := strings.Split(value, ",") // as in --head-set payload=256,env.PASS=s3cret
 	for i, setting := range settings {
-		settings[i] = f.variable(setting)
+		start, variable, _ := strings.Cut(setting, variablePrefix)
+		if label := f.labels[strings.TrimSpace(variable)]; label != "" {
+			name, level, _ := strings.Cut(strings.TrimSpace(variable), "=")
+			f.takeLevel(name, level)
+			settings[i] = start + variablePrefix + name + "=" + label
+		} else {
+			settings[i] = f.variable(setting)
+		}
 	}
 	return strings.Join(settings, ",")
 }
@@ -231,10 +267,12 @@ func (f *finder) word(text string, w shellWord, before string) string {
 	case masked == value:
 		return text
 	case isQuoted:
-		return name + "'" + strings.ReplaceAll(masked, "'", `'\''`) + "'"
+		return name + singleQuoted(masked)
 	}
 	return name + masked
 }
+
+func singleQuoted(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
 // variableOf returns the match of setsVariable if w may set a variable. A name in lower case after a long option, as in
 // --set size=1, is the program's own setting, unless the option speaks of the environment.

@@ -14,7 +14,7 @@ import (
 func TestCommand(t *testing.T) {
 	for command, want := range map[string]string{
 		"./server --port {port} --pass s3cret -v":        "./server --port {port} --pass *** -v",
-		"./server --auth=s3cret --user alice":            "./server --auth=*** --user alice",
+		"./server --auth=s3cret --user alice":            "./server --auth=*** --user ***",
 		"redis-server --requirepass 'two words' & wait":  "redis-server --requirepass *** & wait",
 		"./server -token -9xY":                           "./server -token ***",
 		"./server --pass \\\n s3cret":                    "./server --pass \\\n ***",
@@ -23,18 +23,18 @@ func TestCommand(t *testing.T) {
 		"env SIGNING_KEY=s3cret GOGC=50 ./server":        "env SIGNING_KEY=*** GOGC=50 ./server",
 		"pin=1234 ./server --env k=s3cret":               "pin=*** ./server --env k=***",
 		"export A='x y'; env -i b=s3cret ./server":       "export A=***; env -i b=*** ./server",
-		"docker run --rm -eA=x --env=B=y -e 'C=z' pg":    "docker run --rm -eA=*** --env=B=*** -e C=*** pg",
+		"docker run --rm -eA=x --env=B=y -e 'C=z' nats":  "docker run --rm -eA=*** --env=B=*** -e C=*** nats",
 		"sudo --login KEY=s3cret ./server":               "sudo --login KEY=*** ./server",
 		"sh -c 'KEY=s3cret ./server -v'":                 "sh -c 'KEY=*** ./server -v'",
 		"KEY=${KEY:-s3cret} PROFILE=s3cret ./server":     "KEY=*** PROFILE=*** ./server",
-		"docker run -e PGPASSWORD=s3cret pg":             "docker run -e PGPASSWORD=*** pg",
+		"docker run -e PGPASSWORD=s3cret nats":           "docker run -e PGPASSWORD=*** nats",
 		`sh -c "./server --pass s3cret"`:                 "sh -c './server --pass ***'",
-		"./server --routes nats://a:b1@h:1,nats://c:d@i": "./server --routes nats://***@h:1,nats://***@i",
+		"./server --routes nats://a:b1@h:1,nats://c:d@i": "./server --routes ***",
 		"./server --peer alice:p@ss@{host}:{port}":       "./server --peer ***@{host}:{port}",
 		"./server --peer=t0ken@localhost:4222":           "./server --peer=***@localhost:4222",
-		"./server --set a=1,token=s3cret,b=2":            "./server --set a=1,token=***,b=2",
-		"./server --url 'http://h/?a=1&token=s3cret'":    "./server --url 'http://h/?a=1&token=***'",
-		`./server --config '{"password": "s3cret"}'`:     `./server --config '{"password": "***"}'`,
+		"./server --set a=1,token=s3cret,b=2":            "./server --set a=***",
+		"./server --url 'http://h/?a=1&token=s3cret'":    "./server --url ***",
+		`./server --config '{"password": "s3cret"}'`:     "./server --config ***",
 	} {
 		if got := secret.Command(command); got != want {
 			t.Errorf("Command(%q) = %q, want %q", command, got, want)
@@ -42,14 +42,34 @@ func TestCommand(t *testing.T) {
 	}
 }
 
+// A text that is no shell command loses only the secrets that are recognized.
+func TestOptions(t *testing.T) {
+	for text, want := range map[string]string{
+		"--routes nats://a:b1@h:1,nats://c:d@i": "--routes nats://***@h:1,nats://***@i",
+		"--set a=1,token=s3cret,b=2":            "--set a=1,token=***,b=2",
+		"--url 'http://h/?a=1&token=s3cret'":    "--url 'http://h/?a=1&token=***'",
+		`--config '{"password": "s3cret"}'`:     `--config '{"password": "***"}'`,
+	} {
+		if got := secret.Options(text); got != want {
+			t.Errorf("Options(%q) = %q, want %q", text, got, want)
+		}
+	}
+	for _, text := range []string{
+		`--auth $(cat file) --secret "$(cat file)" --peer "nats://a:$PW@h"`, "./server --auth; echo done", "--password-file users",
+		"go run example.com/server@v1.2.3", "git clone git@example.com:a/b", "docker run nats:2@sha256:0123",
+		"make --author alice --bypass cache", "./server --set size=1 --override log.dirs=x",
+	} {
+		if got := secret.Options(text); got != text {
+			t.Errorf("Options(%q) = %q, want it unchanged", text, got)
+		}
+	}
+}
+
 func TestCommandLeavesTheRest(t *testing.T) {
 	for _, command := range []string{
 		"nats-server  -p {port} --tlscert {cert} --tlskey '{key}'",
-		`./server --pass "$PW" --token ${T} --auth $(cat file) --secret "$(cat file)" --peer "nats://a:$PW@h"`,
-		"./server --no-auth --port {port}", "./server -auth -port {port}", "./server --auth; echo done",
-		"./server --auth=false --password-file users --auth {dir}/users",
-		"go run example.com/server@v1.2.3", "git clone git@example.com:a/b", "docker run nats:2@sha256:0123",
-		"make --author alice --bypass cache", "./server --set size=1 --override log.dirs=x",
+		`./server --pass "$PW" --token ${T} --auth $(cat pw.txt) --secret "$(cat pw.txt)" --peer "nats://$HOST:4222"`,
+		"./server --no-auth --port {port}", "./server -auth -port {port}", "./server --auth=false --auth {dir}/users",
 		`GOGC=50 GODEBUG=gctrace=1,madvdontneed=1 CGO_ENABLED=0 KEY="$KEY" ADDR={host}:{port} KEY_FILE=k.pem PATH=bin:$PATH ./server`,
 	} {
 		if got := secret.Command(command); got != command {
@@ -69,11 +89,11 @@ func TestArgs(t *testing.T) {
 		"--broker-admin http://a/m?token=s3cret,http://b":  "--broker-admin http://a/m?token=***,http://b",
 		"--broker-admin http://alice:s3cret@h:8080":        "--broker-admin http://***@h:8080",
 		"--head-set payload=1,env.DB_PASS=s3cret,batch=2":  "--head-set payload=1,env.DB_PASS=***,batch=2",
-		"--arm=auth:env.URL=nats://a:s3cret@h":             "--arm=auth:env.URL=nats://***@h",
+		"--arm=auth:env.URL=nats://a:s3cret@h":             "--arm=auth:env.URL=***",
 		"--arm auth:payload=256 --base HEAD@{1}":           "--arm auth:payload=256 --base HEAD@{1}",
 		"--client-set auth_token=s3cret":                   "--client-set auth_token=***",
 		"--serve=TOKEN=s3cret --build A=x --launch srun":   "--serve=TOKEN=*** --build A=*** --launch srun",
-		"--head-set env.WORKERS=4,env.OPTS=a=b":            "--head-set env.WORKERS=4,env.OPTS=a=b",
+		"--head-set env.WORKERS=4,env.OPTS=a=b":            "--head-set env.WORKERS=4,env.OPTS=***",
 	} {
 		if got := secret.Args(strings.Fields(args)); !slices.Equal(got, strings.Fields(want)) {
 			t.Errorf("Args(%s) = %s, want %s", args, got, want)

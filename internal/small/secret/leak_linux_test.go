@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"fmt"
 	"io/fs"
+	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -56,6 +58,7 @@ func TestCommandsLeakNothing(t *testing.T) {
 		"running server": testRunningServer, "token of Felix": testFelixToken, "serve": testServe, "repository": testRepository,
 		"WebSocket": testWebSocket, "commands": testCommands, "stored commands": testStoredCommands,
 		"commands of a comparison": testComparedCommands, "empty token": testEmptyToken,
+		"drawn commands": testDrawnCommands, "levels": testLevels, "levels of a comparison": testComparedLevels,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -140,7 +143,7 @@ func testRepository(u *user) {
 
 	// Felix's token is for a running broker, so it is set only for the build.
 	ab := `matrix ab --repo repo --system nats --bin "$BIN/latencydemo" --gate gate.yml --cooldown 0 --sentinel 0 HEAD~1 HEAD`
-	u.run(2, "building with ***, no token", ab+serveFlag+` --build 'API_TOKEN=`+password+
+	u.run(2, " with ***, no token", ab+serveFlag+` --build 'API_TOKEN=`+password+
 		` sh -c "echo building with \$API_TOKEN, ${FELIX_AUTH_TOKEN:-no} token; false"'`)
 
 	secrets := serveFlag + " --base-set env.DB_SECRET=" + variable + " --head-set env.DB_SECRET=" + variable
@@ -253,6 +256,71 @@ func testComparedCommands(u *user) {
 	u.run(2, "the claim stores only the digest", reproduce+" --trust")
 	u.run(2, "the claim has no case with", reproduce+" --setup './note -a "+mark+"'")
 	u.run(2, "--trust", reproduce+setupFlag) // for GOGC
+}
+
+// echoingServer prints its arguments and the variables X and PW, and notes the variables.
+const echoingServer = `#!/bin/sh
+echo "starting with $* $X $PW"
+echo "$X$PW" >>"$PRIVATE/noted"
+test -e broken && exit 3
+exec nats-server -a 127.0.0.1 -p "$1"
+`
+
+// A session of drawn commands, with a secret in each word in turn, holds none of them, and resumes with the same commands.
+func testDrawnCommands(u *user) {
+	u.write("server", echoingServer)
+	r := rand.New(rand.NewPCG(169, 4))
+	for session := range 2 {
+		var args []string
+		for words, at := drawnWords(r), 0; at < len(words); at++ {
+			with := slices.Clone(words)
+			with[at] = drawnSecret(r, fmt.Sprint(mark, session, "X", at))
+			args = append(args, with...)
+		}
+		serve := " --serve " + phrase.Shell("./server {port} "+phrase.Shell(args...))
+		name := fmt.Sprint("s", session)
+		u.run(0, "", plainMatrix+"run --trials 1 --session "+name+quickTrials+serve+" --build "+phrase.Shell("echo "+phrase.Shell(args...)))
+		u.run(2, "stores no secrets", plainMatrix+"run --trials 2 --resume "+name)
+		u.run(0, "2 of 2 trials", plainMatrix+"run --trials 2 --resume "+name+serve+" && matrix sessions show "+name)
+		u.run(2, "starting with", "touch broken; unset FELIX_AUTH_TOKEN; latencydemo --session broken"+name+" "+shortTrial+serve+"; code=$?; rm broken; exit $code")
+	}
+}
+
+func testLevels(u *user) {
+	u.write("server", echoingServer)
+	const levels = " --set env.X=" + password + ",fast," + variable + " --set env.PW=" + mark
+	const serve = " --serve './server {port}'"
+	want := func() {
+		u.t.Helper()
+		file := filepath.Join(u.private, "noted")
+		noted, _ := os.ReadFile(file)
+		_ = os.Remove(file) // a missing file is reported below
+		for _, x := range []string{password, "fast", variable} {
+			if !strings.Contains(string(noted), x+mark+"\n") || secret.IsMasked(string(noted)) {
+				u.t.Errorf("the servers got %q, want %s", noted, x+mark)
+			}
+		}
+	}
+	u.run(0, "***2", plainMatrix+"run --trials 1 --session s"+quickTrials+serve+levels)
+	want()
+	u.run(2, "PW_1=*** X_1=*** X_2=***", plainMatrix+"run --resume s --trials 2")
+	u.run(0, "6 of 6 trials", plainMatrix+"run --resume s --trials 2"+levels)
+	want()
+	u.run(0, "9 of 9 trials", "export PW_1="+mark+" X_1="+password+" X_2="+variable+"; "+plainMatrix+"run --resume s --trials 3")
+	want()
+	u.write("broken", "")
+	u.run(2, "starting with", plainMatrix+"run --trials 1 --session ended"+quickTrials+serve+levels)
+}
+
+func testComparedLevels(u *user) {
+	u.write("server", echoingServer)
+	u.write("gate.yml", "grids: [ci-latency]\npairs: 6\nmetrics: [p50_ns]\n")
+	const sets, serve = " --base-set env.X=" + password + " --head-set env.X=" + variable, " --serve './server {port} -a " + mark + "'"
+	u.run(0, "env.X=***2", plainMatrix+"ab --gate gate.yml --sentinel 0 --no-explain --session s"+quickTrials+serve+sets+
+		"; test $? -ne 2 && cat s/ab.json && grep -q identity s/ab.json && mv s/records.jsonl first.jsonl && rm \"$PRIVATE/noted\"")
+	u.run(2, "--base-set 'env.X=***1' --head-set 'env.X=***2'", plainMatrix+"ab --resume s"+serve)
+	u.run(0, "", plainMatrix+"ab --resume s --no-explain"+serve+sets+`; test $? -ne 2 && sort -o "$PRIVATE/noted" "$PRIVATE/noted"`)
+	u.wantNoted(password, variable)
 }
 
 // user runs the commands in dir. Only files in private may hold secrets.

@@ -90,7 +90,7 @@ func TestHideOutput(t *testing.T) {
 
 func TestHidesSetting(t *testing.T) {
 	for command, want := range map[string]bool{
-		"WORKERS=4 ./server": true, "DB_PASS=s3cret GOGC=50 ./server --auth=s3cret --peer=a:b@h": false,
+		"WORKERS=4 ./server": true, "DB_PASS=s3cret GOGC=50 ./server --auth=s3cret --peer=a:b@localhost": false,
 	} {
 		if got := secret.HidesSetting(secret.Command(command)); got != want {
 			t.Errorf("%s: got %v, want %v", command, got, want)

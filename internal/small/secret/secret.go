@@ -6,7 +6,8 @@
 //   - the query of a WebSocket's URL, and its path unless that is a usual one;
 //   - the content of a token file;
 //   - the value of a variable or of a server's option, if its name is like token, secret, pass or auth;
-//   - the value of any other variable that a command sets, unless it is known to be harmless;
+//   - any other word of --serve or --build, unless it is known to be harmless;
+//   - the value of env.NAME, unless it is harmless or a plain level of a comparison; see Labels;
 //   - all but the program's name in the commands of --setup, --launch and --fault; see Seal.
 //
 // In a command line the position shows what is secret, so Args and Command need no other knowledge. In free text, such as
@@ -57,7 +58,11 @@ type finder struct {
 	variables []string // the variables from which a shell command takes secrets, as PW in --pass "$PW"
 
 	inShell bool     // the text is a command for a shell, whose words may set variables
-	unknown []string // the values of its variables that are neither known secrets nor known to be harmless
+	unknown []string // the words and values that are neither known secrets nor known to be harmless
+
+	dirs         []string          // where a file that a word names may be, besides the working directory
+	ignoresFiles bool              // a word is not harmless for naming a file that exists
+	labels       map[string]string // of the variables of the arms; see LabelsOfSides
 }
 
 var (
@@ -71,7 +76,7 @@ var (
 // take collects a value that stands in the position of a secret, and reports whether it must be masked. expands tells
 // whether a shell expands the value.
 func (f *finder) take(value string, expands bool) bool {
-	if value == Mask || isSwitch(value) || placeholder.MatchString(value) {
+	if IsLabel(value) || isSwitch(value) || placeholder.MatchString(value) {
 		return false
 	}
 	if m := reference.FindStringSubmatch(value); expands && m != nil {

@@ -22,13 +22,27 @@ var known struct {
 func Learn(args ...string) {
 	var f finder
 	f.args(args)
+	f.learn()
+}
+
+// LearnCommand is Learn for the recognized secrets of a shell command, and for its variables.
+func LearnCommand(command string) {
+	var f finder
+	f.shell(command)
+	f.learn()
+}
+
+func (f *finder) learn() {
 	for _, variable := range os.Environ() {
 		f.variable(variable)
+	}
+	for name := range strings.FieldsSeq(os.Getenv(HiddenEnv)) {
+		f.takeLevel(name, os.Getenv(name))
 	}
 	for _, name := range f.variables {
 		f.take(os.Getenv(name), false)
 	}
-	remember(f)
+	remember(*f)
 }
 
 // Remember makes Hide mask a token, a password, or USER:PASSWORD.
@@ -89,8 +103,8 @@ func Hide(text string, args ...string) string {
 	return f.addresses(text, false)
 }
 
-// HideOutput is Hide for what a command of the user has printed. It also masks the longer values of the variables that such a
-// command sets. Our own texts never hold these, and a value such as "stream" would garble them.
+// HideOutput is Hide for what a command of the user has printed. It also masks the longer of the words and values that are
+// masked in such a command. Our own texts never hold these, and a value such as "stream" would garble them.
 func HideOutput(text string, args ...string) string {
 	var f finder
 	f.args(args)

@@ -36,7 +36,7 @@ func (o *Options) remainsServer() remains.Server {
 	case o.external != nil:
 		place = []string{o.external.Addr, o.external.Path}
 	case o.serve.Command != "" && !strings.Contains(o.serve.Command, "{dir}"):
-		place = []string{secret.Command(o.serve.Command), o.serve.Dir}
+		place = []string{secret.Options(o.serve.Command), o.serve.Dir}
 	}
 	if place == nil {
 		return remains.Server{}

@@ -199,6 +199,7 @@ func (p *planner) setArms() error {
 		}
 		p.Arms = append(p.Arms, a)
 	}
+	p.Arms.LabelVariables()
 	if err := p.saturateUnlessAllCanFlood(); err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/judge/gate"
 	"felix/internal/plan/deployment"
+	"felix/internal/plan/workload"
 	"felix/internal/record/store"
 	"felix/internal/session/lookup"
 	"felix/internal/small/phrase"
@@ -86,10 +87,10 @@ func valuesOf(flag *pflag.Flag) []string {
 	return []string{flag.Value.String()}
 }
 
-// holdsSecret reports whether a value of the flag holds a secret.
+// holdsSecret reports whether a value of the flag may hold a secret, as that of any variable may.
 func holdsSecret(flag *pflag.Flag) bool {
 	return slices.ContainsFunc(valuesOf(flag), func(value string) bool {
-		return secret.Args([]string{"--" + flag.Name, value})[1] != value
+		return strings.Contains(value, workload.VariablePrefix) || secret.Args([]string{"--" + flag.Name, value})[1] != value
 	})
 }
 
@@ -99,7 +100,7 @@ func (o *Options) secretFlags(arms engine.Arms) []string {
 	for _, a := range arms {
 		var variables []string
 		for _, variable := range a.Env {
-			if masked := secret.Variable(variable); secret.IsMasked(masked) {
+			if masked := a.Labelled(variable); secret.IsMasked(masked) {
 				variables = append(variables, "env."+masked)
 			}
 		}
@@ -158,7 +159,7 @@ func restoreVariables(s engine.Arms, f ArmFlags) error {
 		}
 	}
 	for _, variable := range env {
-		i := slices.IndexFunc(a.Env, func(stored string) bool { return secret.Variable(stored) == secret.Variable(variable) })
+		i := slices.IndexFunc(a.Env, func(stored string) bool { return a.Labelled(stored) == a.Labelled(variable) })
 		if i < 0 {
 			return changed
 		}

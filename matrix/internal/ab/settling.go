@@ -125,7 +125,7 @@ func (o *Options) armsOfSessions(unclear []string) ([]ArmFlags, error) {
 	if err := settle.Restore(base, head, given); err != nil {
 		return nil, err
 	}
-	if err := o.CheckCommands("session "+o.headSession.Dir, head.Grid.Cells); err != nil {
+	if err := o.CheckCommands("session "+o.headSession.Dir, slices.Concat(base.Grid.Cells, head.Grid.Cells)); err != nil {
 		return nil, err
 	}
 	for _, g := range []*grid.Grid{base.Grid, head.Grid} {

@@ -134,8 +134,7 @@ func (b *bisection) restoreSecrets(repeated deployment.Target) error {
 		{"serve", stored.Target.Serve, repeated.Serve}, {"build", stored.Target.Build, repeated.Build},
 		{"setup", stored.Target.Setup, repeated.Setup},
 	} {
-		mask := func(command string) string { return secret.Args([]string{"--" + c.flag, command})[1] }
-		if c.repeated != "" && mask(c.repeated) != mask(c.stored) {
+		if c.repeated != "" && !secret.Fits("--"+c.flag, c.stored, c.repeated) {
 			return cmd.KeepsSettings(c.flag)
 		}
 		if c.repeated == "" && secret.IsMasked(c.stored) && !b.opts.DryRun {

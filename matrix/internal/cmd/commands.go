@@ -26,7 +26,7 @@ func (o *Options) TakeCommands() {
 }
 
 // CheckCommands returns an error if one of o.Commands is none of the stored cases, or if a command of theirs is missing.
-// owner names what has stored them.
+// owner names what has stored them. It also restores the values of their labelled variables.
 func (o *Options) CheckCommands(owner string, cases []workload.PlannedCase) error {
 	for _, given := range o.Commands {
 		var c workload.PlannedCase
@@ -42,7 +42,7 @@ func (o *Options) CheckCommands(owner string, cases []workload.PlannedCase) erro
 	if missing := commandFlags(cases, (*workload.Case).MissingCommands); len(missing) > 0 && !o.DryRun {
 		return CommandsMissing(owner, missing)
 	}
-	return nil
+	return o.restoreLevels(owner, cases)
 }
 
 // HasCommand reports whether one of o.Commands spells out the sealed command.

@@ -45,7 +45,8 @@ type Options struct {
 	sizes   workload.Sizes
 	Reading *omb.Reading // of the workload file; nil if there is none
 
-	Commands [][2]string // the name and the value of each flag that repeats a command of a stored case; see TakeCommands
+	Commands [][2]string       // the name and the value of each flag that repeats a command of a stored case; see TakeCommands
+	levels   map[string]string // the repeated values of labelled variables; see TakeLevels
 
 	Flags *pflag.FlagSet // records which flags the user set
 	Args  []string       // the command line, for session.json

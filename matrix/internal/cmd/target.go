@@ -86,13 +86,13 @@ func ResumeTarget(stored, given deployment.Target) (deployment.Target, error) {
 	case given.Setup != "" && secret.Seal(given.Setup) != secret.Seal(stored.Setup):
 		return stored, KeepsSettings("setup")
 	}
-	repeated := given.WithoutSecrets()
+	repeated := given
 	repeated.File = ""
 	stored = stored.Resumed(given)
-	have := stored.WithoutSecrets().Args()
+	have := stored.Args()
 	for flag := range slices.Chunk(repeated.Args(), 2) {
 		at := slices.Index(have, flag[0])
-		if at < 0 || len(flag) > 1 && have[at+1] != flag[1] && have[at+1] != absolute(flag[1]) {
+		if at < 0 || len(flag) > 1 && !secret.Fits(flag[0], have[at+1], flag[1]) && have[at+1] != absolute(flag[1]) {
 			return stored, KeepsSettings(strings.TrimPrefix(flag[0], "--"))
 		}
 	}

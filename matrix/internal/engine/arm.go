@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -123,13 +124,36 @@ func (a *Arm) Text() string {
 	return strings.Join(phrase.Distinct(words), " ")
 }
 
-// allSettings returns the arm's settings and environment variables as the user writes them.
+// allSettings returns the arm's settings and environment variables as the user writes them, but with their labels.
 func (a *Arm) allSettings() []string {
 	all := slices.Clone(a.Settings)
-	for _, e := range a.Env {
-		all = append(all, "env."+e)
+	for _, variable := range a.Env {
+		all = append(all, "env."+a.Labelled(variable))
 	}
 	return all
+}
+
+// Labelled returns one of a.Env as it is stored and shown.
+func (a *Arm) Labelled(variable string) string {
+	name, value, _ := strings.Cut(variable, "=")
+	return secret.Variable(name + "=" + cmp.Or(a.Labels[name], value))
+}
+
+// LabelVariables sets the Labels of new arms.
+func (s Arms) LabelVariables() {
+	var sides [][]string
+	for _, a := range s {
+		sides = append(sides, a.Env)
+	}
+	labels := secret.LabelsOfSides(sides)
+	for _, a := range s {
+		a.Labels = map[string]string{}
+		for _, variable := range a.Env {
+			if name, _, _ := strings.Cut(variable, "="); labels[variable] != "" {
+				a.Labels[name] = labels[variable]
+			}
+		}
+	}
 }
 
 // keepOnlyCase reduces the arm's grid to the case with the given key.

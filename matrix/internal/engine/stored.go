@@ -13,6 +13,7 @@ import (
 	"felix/internal/session"
 	"felix/internal/session/builds"
 	"felix/internal/small/optional"
+	"felix/internal/small/secret"
 	"felix/matrix/internal/cmd"
 )
 
@@ -169,6 +170,12 @@ func (a *Arm) restoreSettings(all []string) {
 	for _, setting := range all {
 		if variable, isEnv := strings.CutPrefix(setting, "env."); isEnv {
 			a.Env = append(a.Env, variable)
+			if name, value, _ := strings.Cut(variable, "="); secret.IsLabel(value) {
+				if a.Labels == nil {
+					a.Labels = map[string]string{}
+				}
+				a.Labels[name] = value
+			}
 		} else {
 			a.Settings = append(a.Settings, setting)
 		}

@@ -78,7 +78,7 @@ func TestAComparisonLoadsAsItWasSaved(t *testing.T) {
 		loaded, err := Load(&store.Session{Dir: dir, KeepServer: saved.KeepServer}, stored)
 		must(err)
 		for _, a := range saved.Arms {
-			a.Env[1] = "DB_PASS=" + secret.Mask
+			a.Env[1], a.Labels = "DB_PASS="+secret.Mask, map[string]string{"DB_PASS": secret.Mask}
 		}
 		described := cmp.Transformer("described", builds.Source.String) // the session keeps the programs themselves
 		unexported := cmp.FilterPath(func(p cmp.Path) bool {

@@ -20,6 +20,7 @@ import (
 	"felix/internal/record/store"
 	"felix/internal/session/lookup"
 	"felix/internal/small/quantity"
+	"felix/internal/small/secret"
 	"felix/matrix/internal/cmd"
 )
 
@@ -154,6 +155,15 @@ func parseRun(args []string) (*runOptions, error) {
 	if len(args) > 0 {
 		return nil, cli.Usagef("give flags only, which start with --; matrix run --help lists them",
 			"unexpected argument %q", args[0])
+	}
+	isFactor := func(set string) bool {
+		return !strings.HasPrefix(set, workload.VariablePrefix) || !secret.IsMasked(secret.Args([]string{"--set", set})[1])
+	}
+	if o.resume && cmp.Or(o.name, o.SessionDir) != "" && o.grid == "" && !o.describesCase() && !slices.ContainsFunc(o.set, isFactor) {
+		for _, set := range o.set { // which only repeats what the session has not stored
+			o.TakeLevels(strings.TrimPrefix(set, workload.VariablePrefix))
+		}
+		o.set = nil
 	}
 	if o.resume && o.grid == "" && len(o.set) == 0 && !o.describesCase() {
 		o.TakeCommands()

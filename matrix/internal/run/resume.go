@@ -46,6 +46,9 @@ func prepareResumed(c *cmd.Console, o *runOptions, requested *grid.Grid) (*runne
 	if err != nil {
 		return nil, err
 	}
+	if requested != nil {
+		o.TakeLevelsOf(requested.Cells)
+	}
 	g.Digest = grid.Digest(g.PlannedCells()) // the stored one may be of commands that are spelled out
 	s.Grid.Digest = g.Digest
 	if err := cmp.Or(o.CheckCommands("session "+s.Dir, g.Cells), checkSameOrder(s, o)); err != nil {

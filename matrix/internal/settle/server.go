@@ -61,12 +61,12 @@ func (s *Side) loadTarget(given deployment.Target, replace bool) (err error) {
 		return cli.Usagef("give only the flags that held a secret, or name both servers with --base-target and --head-target",
 			"the flags or the target file do not fit the server of session %s", s.Session.Dir)
 	}
+	if s.Target.Build == "" && s.Target.Serve != "" {
+		s.Target.Build = s.unsavedBuild()
+	}
 	if cmd.LacksSecret(s.Target) || secret.IsMasked(s.Target.Build) {
 		return cli.Usagef("add, with the secrets in place of "+secret.Mask+": "+cmp.Or(phrase.Shell(cmd.MaskedFlags(s.Target)...), "--build COMMAND"),
 			"session %s stores no secrets, so it needs them again", s.Session.Dir)
-	}
-	if s.Target.Build == "" && s.Target.Serve != "" {
-		s.Target.Build = s.unsavedBuild()
 	}
 	return nil
 }

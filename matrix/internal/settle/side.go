@@ -77,6 +77,7 @@ func (s *Side) restoreEnv(recorded map[string]string) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(recorded)) {
 		switch value := recorded[name]; {
+		case secret.IsLabel(value): // of a case, which asks for its value
 		case !secret.IsMasked(value):
 			s.Env = append(s.Env, name+"="+value)
 		case ours[name] != value:

@@ -82,7 +82,7 @@ func (s *serverProcess) runSetup(ctx context.Context) (err error) {
 }
 
 func (s *serverProcess) setupCommand() *exec.Cmd {
-	secret.Learn("--serve", s.serve.Setup) // it may print the variables that it names; --setup would also spend a digest
+	secret.LearnCommand(s.serve.Setup) // it may print the variables that it names
 	all := maps.Clone(s.placeholders)
 	all["stream"] = s.serve.Stream
 	script, scriptEnv := secret.Script(all.fill(s.serve.Setup))

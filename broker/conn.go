@@ -43,7 +43,7 @@ type conn struct {
 	auth      authQueue              // limits the streams that authenticate at once
 	verifying chan struct{}          // semaphore: one token is verified at a time
 	tenant    atomic.Pointer[string] // set when the first stream has authenticated; nil before
-	redials   atomic.Bool            // the client sends a heartbeat every wire.HeartbeatPeriod, and replaces a connection that is late
+	redials   atomic.Bool            // the client sends a heartbeat every transport.RedialPeriod, and replaces a connection that is late
 
 	// The connection is pending until tenant is set. These fields are guarded by connLimits.mu.
 	pendingLink     chain.Link[conn] // entry in the list of all pending connections

@@ -9,7 +9,6 @@ import (
 	"felix/broker/internal/chain"
 	"felix/broker/internal/frames"
 	"felix/internal/felix/transport"
-	"felix/internal/felix/wire"
 )
 
 // connLimits caps the number of connections, so that no single address or tenant can lock the other
@@ -121,7 +120,7 @@ func (c *conn) admit(tenant, client string) (whyRefused string) {
 		return whyRefused
 	}
 	for _, old := range l.connsOf(clientKey{tenant, client}) {
-		if old.redials.Load() && time.Since(old.quic.AnsweredAt()) > wire.HeartbeatPeriod+old.quic.Deadline() {
+		if old.redials.Load() && time.Since(old.quic.AnsweredAt()) > transport.RedialPeriod+old.quic.Deadline() {
 			_ = old.quic.CloseWithError(transport.CodeSilent, "no heartbeats, and another connection needs the place") // it may have ended
 		}
 	}

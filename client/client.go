@@ -203,7 +203,7 @@ func (c *Client) startHeartbeat(first *authStream) {
 	switch {
 	case !first.heartbeats:
 	case c.link != nil:
-		first.conn.StartHeartbeat(wire.HeartbeatPeriod)
+		first.conn.StartHeartbeat(transport.RedialPeriod)
 	default:
 		first.conn.StartHeartbeat(0)
 	}

@@ -33,6 +33,10 @@ const (
 	repeatPause = leastDeadline / 3
 )
 
+// RedialPeriod is that of the heartbeats of a client that replaces a late connection. It is half of the 2 s within which such a
+// client notices a restart, and is back.
+const RedialPeriod = time.Second
+
 // heartbeat is one end's state of the heartbeats on a connection.
 type heartbeat struct {
 	conn      *Conn

@@ -1,7 +1,5 @@
 package wire
 
-import "time"
-
 // This file defines the JSON messages that open a QUIC stream. The client authenticates, and both
 // sides state which frame flags they support:
 //
@@ -37,9 +35,6 @@ type Auth struct {
 	// would say.
 	Refusals *uint64
 }
-
-// HeartbeatPeriod is that of a client with Auth.Resumes. It is half of the 2 s within which such a client notices a restart, and is back.
-const HeartbeatPeriod = time.Second
 
 // Type returns "auth".
 func (Auth) Type() string { return typeAuth }

@@ -206,8 +206,8 @@ func TestCheck(t *testing.T) {
 	t.Parallel()
 	s := servertest.Start(t, "nats", servertest.Options{NoTLS: true, NoLogin: true, Config: `authorization { timeout: 30, users: [
 		{ user: all, password: s3cret }
-		{ user: mute, password: s3cret, permissions: { publish: { deny: latency } } }
-		{ user: deaf, password: s3cret, permissions: { subscribe: { deny: latency } } }
+		{ user: mute, password: s3cret, permissions: { publish: { deny: "*" } } }
+		{ user: deaf, password: s3cret, permissions: { subscribe: { deny: "*" } } }
 	] }`})
 	nobody := fmt.Sprint("127.0.0.1:", servertest.FreePort(t))
 	out, _ := start(t, "--check", "--broker", "nats://all:s3cret@"+s.Addr).finish(t, exit.Valid)

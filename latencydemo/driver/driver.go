@@ -52,6 +52,8 @@ type Trial struct {
 	// InUse is true if the server ran before the benchmark, and so may hold what others need. The clients must then destroy
 	// nothing of that, and Prepare or Inspect must refuse a trial in which they would. See also Surveyor.
 	InUse bool
+	// FollowsCheck is true if the same command has checked the server before, so that what takes long need not be asked again.
+	FollowsCheck bool
 	// Unconfirmed names the values of Set that are assumptions about the user's server.
 	Unconfirmed []string
 	// Facts is what the running server has told, such as its name. It is nil until Inspect has returned.
@@ -179,7 +181,7 @@ type Server struct {
 	Baseline *Baseline
 	// BesideTrials is set only for Survey. It says that other trials may subscribe to the same Streams meanwhile.
 	BesideTrials bool
-	// Admitting is what Admit calls. It is set only for Prepare on a server in use.
+	// Admitting is what Admit calls. It is set only for Prepare and Survey on a server in use.
 	Admitting func(Look) error
 
 	// AdminTLS is what NewAdminPage needs to verify a page. It is also set if the clients use no TLS.

@@ -27,19 +27,44 @@ type Look struct {
 	Rooms []Room
 	// Doubts says what could not be asked. Each completes "the bench cannot rule out that", and ends with the reason, as in
 	// "the load fills the server's memory, because the user may not call INFO". See Told.OrDoubt.
-	// Any of them refuses the run, unless the user gives --allow-unchecked.
+	// Any of them refuses the run, unless the user gives --allow-unchecked or it has one of the Footprints.
 	Doubts []string
 	// Remedies has the right or the setting that would settle a doubt, if one does, as "allow the user +info".
 	Remedies map[string]string
+	// Footprints has an entry for each doubt that is only about how much memory or disk is free. Such a doubt admits a small load.
+	Footprints map[string]Footprint
 }
 
-// Admit is for a step of Prepare that cannot wait for the Survey. It returns the refusal for the Doubts of look, unless the user accepts them.
+// Footprint is the most bytes that a load puts into the memory or onto the disk of a server's machine, with the server's overhead.
+type Footprint struct {
+	PerMessage float64 // for each message of the publishers, if it has the mean size and nobody reads
+	PerConn    int64
+	Fixed      int64
+	// FreedByDelivery is true if a message takes nothing once all subscribers of the trial have got it.
+	FreedByDelivery bool
+	// Lasting is true if the bytes are still there when the next trial begins.
+	Lasting bool
+}
+
+// Plus returns the footprint of a load that has both.
+func (f Footprint) Plus(g Footprint) Footprint {
+	return Footprint{
+		PerMessage: f.PerMessage + g.PerMessage, PerConn: f.PerConn + g.PerConn, Fixed: f.Fixed + g.Fixed,
+		FreedByDelivery: f.FreedByDelivery && g.FreedByDelivery, Lasting: f.Lasting || g.Lasting,
+	}
+}
+
+// Admit is for a step of Prepare or Survey that a refused run must not take, such as to publish. It returns the refusal for those
+// Doubts of look that have no Footprint, unless the user accepts them.
 func (s *Server) Admit(look Look) error {
 	if s.Admitting == nil {
 		return nil
 	}
 	return s.Admitting(look)
 }
+
+// AcceptsDoubts reports whether Admit refuses nothing.
+func (s *Server) AcceptsDoubts() bool { return s.Admit(Look{Doubts: []string{"any"}}) == nil }
 
 // Room is something limited that the load takes up, such as a server's memory, or the length of a stream of the user's.
 type Room struct {
@@ -82,6 +107,10 @@ type Room struct {
 	// OnlyBench is true while a stream with DropsOld holds no messages but those of this run and earlier ones. The load may then push
 	// them out. The benchmark looks often, so that the driver can notice a message of others before the stream has turned over.
 	OnlyBench bool
+	// Vacant is true for the buffer of a subscriber of others who was not there before the load. It sets no limit, but the benchmark
+	// looks several times while the load could fill Size. A driver that cannot watch such a subscriber sets Overflowed when one has
+	// come, and adds a doubt. Unless the user accepts that, the load is then stopped.
+	Vacant bool
 	// Unknown is "", or the reason why the driver cannot tell Size or Free of a stream with DropsOld. No load fits then.
 	Unknown string
 	// Unseen is "", or the reason why the driver must assume the worst of what it cannot see: with DropsOld whose messages the stream

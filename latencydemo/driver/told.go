@@ -57,9 +57,29 @@ func (l *Look) DoubtUnless(harm, because, remedy string) {
 	l.Add(Look{Doubts: []string{text}, Remedies: map[string]string{text: remedy}})
 }
 
-// Add adds the rooms of another look, and those of its doubts that l lacks.
+// DoubtSpace is DoubtUnless for a server that does not tell how much memory or disk is free. See Footprints.
+func (l *Look) DoubtSpace(harm, because, remedy string, f Footprint) {
+	text := harm + ", because " + because
+	l.Add(Look{Doubts: []string{text}, Remedies: map[string]string{text: remedy}, Footprints: map[string]Footprint{text: f}})
+}
+
+// WithoutRooms returns the doubts of l.
+func (l Look) WithoutRooms() Look {
+	l.Rooms = nil
+	return l
+}
+
+// Add adds the rooms of another look, and those of its doubts that l lacks. Of two footprints for one doubt, it keeps the larger.
 func (l *Look) Add(other Look) {
 	l.Rooms = append(l.Rooms, other.Rooms...)
+	for doubt, f := range other.Footprints {
+		if l.Footprints == nil {
+			l.Footprints = map[string]Footprint{}
+		}
+		if f.PerMessage >= l.Footprints[doubt].PerMessage {
+			l.Footprints[doubt] = f
+		}
+	}
 	for _, doubt := range other.Doubts {
 		if slices.Contains(l.Doubts, doubt) {
 			continue

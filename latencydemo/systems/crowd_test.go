@@ -129,7 +129,7 @@ func TestCrowdAgreesWithTheServersCounters(t *testing.T) {
 	if idle := r.Crowd.Idle.Done; idle != 70 || channels != 70 {
 		t.Errorf("%d idle clients, and the server has %d of their channels", idle, channels)
 	}
-	const others = 5 // the subscriber of the load, and the checks of the channel, of the server, of an idle client and of the churn
+	const others = 6 // the subscriber of the load, the choice of its channel, and the checks of that, of the server, of an idle client and of the churn
 	want := "cmdstat_subscribe:calls=" + strconv.FormatInt(others+r.Crowd.Idle.Done+r.Crowd.Churn.Done, 10) + ","
 	if stats := s.Do(t.Context(), "INFO", "commandstats").Text; !strings.Contains(stats, want) {
 		t.Errorf("want %s in\n%s", want, stats)

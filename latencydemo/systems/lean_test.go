@@ -133,7 +133,7 @@ type renamer struct{ io.Writer }
 
 func (w renamer) Write(b []byte) (int, error) {
 	const ofMarkers = "latencydemo" // stays, since it is in a payload
-	return io.WriteString(w.Writer, strings.NewReplacer(ofMarkers, ofMarkers, "latency", "another").Replace(string(b)))
+	return io.WriteString(w.Writer, strings.NewReplacer("latencydemo-", "anothername-", ofMarkers, ofMarkers, "latency", "another").Replace(string(b)))
 }
 
 func TestDeliveryUnderAnotherName(t *testing.T) {

@@ -103,6 +103,7 @@ var classes = map[finding.Code]class{
 	finding.CodeStages:             harmless,
 	finding.CodeRangesLeftOut:      harmless,
 	finding.CodeNotRuledOut:        harmless,
+	finding.CodeSmallLoad:          harmless,
 	finding.CodeSpared:             harmless,
 	finding.CodeRetention:          harmless,
 	finding.CodeCleanUp:            harmless,

@@ -14,6 +14,8 @@ type Sighting struct {
 	UsedBy string
 	// Unasked is why the server could not be asked for such signs, as "the user may not list the groups".
 	Unasked string
+	// Release may be set for an object with a Limit. If the object stays, it lifts that limit, and returns what the user should know.
+	Release func() string
 }
 
 // Spared is an object that Delete has left on the server.
@@ -54,6 +56,9 @@ func (l *List) Delete(o Object, look func() (Sighting, error), remove func() err
 			return err
 		}
 	default:
+		if seen.Release != nil && seen.Identity == o.Identity {
+			why += "; " + seen.Release()
+		}
 		l.mu.Lock()
 		l.spared = append(l.spared, Spared{o, why})
 		l.mu.Unlock()

@@ -27,6 +27,8 @@ type Object struct {
 	End   bool `json:"end,omitempty"` // it is an end of a path
 	// Identity tells the object from a later one of the same name, as the id of a topic does. Only a Named one needs it.
 	Identity string `json:"identity,omitempty"`
+	// Limit is one that the run has given the object, as the server spells it. It must not outlast the run if the object does.
+	Limit string `json:"limit,omitempty"`
 }
 
 func (o Object) String() string {

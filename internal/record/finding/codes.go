@@ -102,7 +102,7 @@ var (
 var (
 	// The user stopped the trial, for example with Ctrl-C. A run that is still going on or was killed is `unfinished`.
 	CodeInterrupted = reason("interrupted", BlameCase, CauseInterrupted, "run it again, or resume the session")
-	// During the run, a server in use evicted keys, dropped messages of others, or was full. The load may be the cause.
+	// During the run, a server in use evicted keys, dropped messages of others, or was full. The load may be the cause. Or somebody else subscribed whose buffer the bench cannot watch.
 	CodeHarmed = reason("harmed", BlameCase, CauseUnsuitableCase, "tell those who use the server, and measure a copy of it")
 	// The server or this machine had too little room. The bench refused or stopped the load or, in a warning, held it back for a moment.
 	CodeNoRoom = reason("no-room", BlameCase, CauseUnsuitableCase, "make the load smaller, or measure a server with more room")
@@ -212,6 +212,8 @@ var (
 	CodeCleanUp = warning("clean-up", BlameBench, "check whether the run has left something on the server")
 	// The bench cannot tell whether its load harms the data of others, which refuses a run without `--allow-unchecked`. The text says what is open, and why.
 	CodeNotRuledOut = warning("not-ruled-out", BlameBench, "check that yourself, or let the bench ask the server")
+	// The server does not tell how much memory or disk is free, so the load was admitted only because it is small.
+	CodeSmallLoad = warning("small-load", BlameBench, "for a larger load, run the bench on the server's machine and as its user")
 	// Something stays on the server, because others may need it or it cannot be shown to be the run's own.
 	CodeSpared = warning("spared", BlameBench, "delete it yourself if nobody needs it")
 	// The driver cannot pause its subscriptions, so what they prefetch counts as backlog.

@@ -95,11 +95,28 @@ func (g *Guard) Err() error {
 func (g *Guard) stop() {
 	g.looking.Lock()
 	defer g.looking.Unlock()
-	p := g.tightest
-	why := fmt.Sprintf("before it could %s: %s has %s left, too little for what may be under way%s",
+	p, code := g.tightest, finding.CodeNoRoom
+	if p.room != nil && p.Vacant { // whose subscriber may be gone before another process looks
+		code = finding.CodeHarmed
+	}
+	why, hint := p.whyStopped(g.load)
+	g.allowed.Store(0)
+	g.stopped.Store(&cli.UsageError{
+		Err:  code.Errorf("%s: %sthe load was stopped after %s, %s", code, p.Label, phrase.Count(g.taken.Load(), "message"), why),
+		Hint: hint,
+	})
+}
+
+func (p place) whyStopped(l Load) (why, hint string) {
+	if p.room == nil {
+		return "because the server does not tell its free memory or disk, so that it may " + p.small.bound(l), p.small.hint()
+	}
+	why = fmt.Sprintf("before it could %s: %s has %s left, too little for what may be under way%s",
 		p.threat(), p.Name, p.amount(float64(p.Free)), p.caveat())
-	hint := p.hint(phrase.Either(p.Frees, "give a --rate that all readers can follow", "publish less, with --warmup and --total"))
+	hint = p.hint(phrase.Either(p.Frees, "give a --rate that all readers can follow", "publish less, with --warmup and --total"))
 	switch {
+	case p.Vacant:
+		why, hint = "because "+p.harm(), "try again when they have left; or "+accept
 	case p.harmed():
 		why = "because " + p.Name + " was full"
 	case len(p.open) > 0:
@@ -112,11 +129,7 @@ func (g *Guard) stop() {
 	case p.err != nil:
 		why = fmt.Sprintf("because the server no longer told how full %s is: %v", p.Name, p.err)
 	}
-	g.allowed.Store(0)
-	g.stopped.Store(&cli.UsageError{
-		Err:  finding.CodeNoRoom.Errorf("no-room: %sthe load was stopped after %s, %s", p.Label, phrase.Count(g.taken.Load(), "message"), why),
-		Hint: hint,
-	})
+	return why, hint
 }
 
 func (g *Guard) watch(ctx context.Context) {
@@ -139,7 +152,12 @@ func (g *Guard) look(ctx context.Context) {
 	defer cancel()
 	allowed, watched := int64(unlimited), int64(unlimited)
 	for _, s := range g.sites {
-		s.look(ctx, g.settled.Load(), g.deliveredSoFar(), g.lacking)
+		s.look(ctx, g.load, g.settled.Load(), g.deliveredSoFar(), g.lacking)
+		if s.small != nil {
+			if most := s.small.allowance(g.deliveredSoFar()); most < allowed {
+				allowed, g.tightest = most, place{site: s}
+			}
+		}
 		for _, r := range s.rooms {
 			watched = min(watched, r.watchedEvery())
 			if most := g.allowanceIn(place{s, r}); most < allowed {

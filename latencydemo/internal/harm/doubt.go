@@ -36,7 +36,13 @@ func (all Doubts) Admit(accepted bool) (finding.Findings, error) {
 	if accepted || len(all) == 0 {
 		return all.warnings(), nil
 	}
-	const mostNamed = 3
+	return nil, &cli.UsageError{Err: finding.CodeNotRuledOut.Errorf("%s", all.text()), Hint: all.hint()}
+}
+
+// mostNamed is needed because a case can have thousands of streams, with the same doubt about each.
+const mostNamed = 8
+
+func (all Doubts) text() string {
 	text := all[0].String()
 	for _, d := range all[1:min(len(all), mostNamed)] {
 		text += "; " + d.Label + "nor that " + d.Text
@@ -44,7 +50,7 @@ func (all Doubts) Admit(accepted bool) (finding.Findings, error) {
 	if len(all) > mostNamed {
 		text += fmt.Sprintf("; and it has %s", phrase.Count(int64(len(all)-mostNamed), "further doubt"))
 	}
-	return nil, &cli.UsageError{Err: finding.CodeNotRuledOut.Errorf("%s", text), Hint: all.hint()}
+	return text
 }
 
 const accept = "accept the risk with --allow-unchecked"
@@ -61,12 +67,11 @@ func (all Doubts) hint() string {
 }
 
 func (all Doubts) warnings() (found finding.Findings) {
-	const most = 8 // a case can have thousands of streams, with the same doubt about each
-	for _, d := range all[:min(len(all), most)] {
+	for _, d := range all[:min(len(all), mostNamed)] {
 		found = append(found, finding.CodeNotRuledOut.Warning("%s", d))
 	}
-	if len(all) > most {
-		found = append(found, finding.CodeNotRuledOut.Warning("%sthe bench has %s", all[0].Label, phrase.Count(int64(len(all)-most), "further doubt")))
+	if len(all) > mostNamed {
+		found = append(found, finding.CodeNotRuledOut.Warning("%sthe bench has %s", all[0].Label, phrase.Count(int64(len(all)-mostNamed), "further doubt")))
 	}
 	return found
 }

@@ -40,7 +40,7 @@ type Guard struct {
 
 	looking  sync.Mutex // held during a look
 	sites    []*site
-	tightest place // the room that has set allowed
+	tightest place // the room that has set allowed; it has none if the site's smallLoad has
 }
 
 type place struct {
@@ -77,13 +77,25 @@ func (g *Guard) Admit() (notices finding.Findings, err error) {
 			return nil, cli.Usagef("try again when the server answers; it may limit its connections",
 				"%sask the server for its free memory and disk space: %w", s.Label, s.err)
 		}
-		accepted, err := s.allDoubts().Admit(s.AllowUnchecked)
+		accepted, err := s.admit(g.load)
 		if err != nil {
 			return nil, err
 		}
 		notices = append(notices, accepted...)
 	}
 	return notices, nil
+}
+
+// admit decides on the doubts. A refusal names those about free space only if the load is not small.
+func (s *site) admit(l Load) (finding.Findings, error) {
+	doubts := s.allDoubts()
+	switch {
+	case s.small != nil && len(doubts) == 0:
+		return s.small.admit(l)
+	case s.small != nil && !s.small.holds(l):
+		doubts = slices.Concat(doubts, s.small.doubts)
+	}
+	return doubts.Admit(s.AllowUnchecked)
 }
 
 // WayOut returns the hint of the first named stream that has a limit, which tells how to measure its twin, or "". g may be nil.
@@ -110,25 +122,30 @@ func (g *Guard) NeedsDeliveries() bool {
 		fillsInSocketTime := g.load.Unconfirmed && ofClients // their buffers are that small
 		return r.CountsOwn || r.limitsLoad() && (fillsInSocketTime || r.FreedByDelivery && r.Age > 0)
 	}
-	return slices.ContainsFunc(g.sites, func(s *site) bool { return slices.ContainsFunc(s.rooms, depends) })
+	return slices.ContainsFunc(g.sites, func(s *site) bool { return s.small != nil && s.small.freed || slices.ContainsFunc(s.rooms, depends) })
 }
 
 func (g *Guard) refusal(p place) error {
 	if p.Unknown != "" {
 		return &cli.UsageError{Err: finding.CodeNoRoom.Errorf("%sthe load could %s: %s", p.Label, p.threat(), p.whyUnknown()), Hint: p.Hint}
 	}
-	const smallestRun = 20 // messages
 	smaller := phrase.Either(p.PerConn > 0, "make room, or use fewer clients", "make room")
 	if fit := p.messagesIn(p.usable - int64(g.load.Conns)*p.PerConn); p.Frees && fit >= smallestRun {
 		smaller = fmt.Sprintf("keep --backlog and --batch below %s", phrase.Count(fit, "message"))
 	} else if fit >= smallestRun {
-		smaller = fmt.Sprintf("publish fewer than %s, as with --warmup %d --total %d", phrase.Count(fit, "message"), fit/10, fit/2)
+		smaller = fewerThan(fit)
 	}
 	return &cli.UsageError{
 		Err: finding.CodeNoRoom.Errorf("%sthe load would %s: it needs at least %s, and %s can spare %s%s",
 			p.Label, p.threat(), p.amount(p.need(g.load)), p.Name, p.amount(float64(p.usable)), p.caveat()),
 		Hint: p.hint(smaller),
 	}
+}
+
+const smallestRun = 20 // messages
+
+func fewerThan(fit int64) string {
+	return fmt.Sprintf("publish fewer than %s, as with --warmup %d --total %d", phrase.Count(fit, "message"), fit/10, fit/2)
 }
 
 // Close takes a last look, and returns what the servers have counted since the first.
@@ -143,7 +160,9 @@ func (g *Guard) Close(ctx context.Context) (found finding.Findings) {
 				found = append(found, finding.CodeHarmed.Reason("harmed: %s%s", s.Label, r.harm()).Counting(r.Overflowed, 0))
 			}
 		}
-		found = append(found, s.allDoubts().warnings()...)
+		if found = append(found, s.allDoubts().warnings()...); s.small != nil && s.small.holds(g.load) {
+			found = append(found, s.small.warning(g.load))
+		}
 	}
 	if g.waited >= time.Millisecond && g.Err() == nil {
 		found = append(found, finding.CodeNoRoom.Warning(

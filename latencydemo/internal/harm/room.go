@@ -11,8 +11,12 @@ import (
 	"felix/latencydemo/driver"
 )
 
-// Load is what a trial is known to ask of a server. Only a load that is sure not to fit is refused, so these are lower bounds.
+// Markers is how many messages the check of a slow server or path sends, before any allowance applies.
+const Markers = 8
+
+// Load is what a trial is known to ask of a server.
 type Load struct {
+	// A room refuses only a load that is sure not to fit, so these are lower bounds.
 	Messages int64 // in all
 	AtOnce   int64 // that wait in the server although the readers keep up, as a backlog does
 	Batch    int64 // that a publisher sends together
@@ -20,6 +24,14 @@ type Load struct {
 	Fanout   int // deliveries of each message
 	// Unconfirmed is true if neither acks nor deliveries hold the publishers back, so that a written message may still be in a socket.
 	Unconfirmed bool
+
+	// These tell whether the load is small.
+	MostMessages int64   // in all, with the shortest automatic warm-up
+	PerSecond    int64   // messages at a fixed rate that the subscribers are meant to follow; otherwise 0
+	Skew         float64 // how many times as large as the mean a message can be
+	Beside       int     // how many trials run at once
+	Repeated     bool    // the trial is one of several
+	OfCheck      int64   // the messages that a check sends in place of the load; 0 unless only that is asked for
 }
 
 // room is a driver.Room over the time of a trial.
@@ -54,7 +66,7 @@ func newRoom(first driver.Room) *room {
 // limitsLoad reports whether the load could fill r, and must not.
 func (r *room) limitsLoad() bool {
 	bounded := r.AtMost > 0 && r.AtMost <= r.usable && r.Free >= r.reserve
-	return !r.OnlyBench && (r.Unknown != "" || !bounded && (r.PerMessage > 0 || r.PerConn > 0))
+	return !r.OnlyBench && !r.Vacant && (r.Unknown != "" || !bounded && (r.PerMessage > 0 || r.PerConn > 0))
 }
 
 // refuses reports whether a load is sure not to fit into r, or cannot be shown to fit.
@@ -65,6 +77,9 @@ func (r *room) refuses(l Load) bool {
 // watchedEvery returns after how many messages r needs another look although it does not limit the load.
 func (r *room) watchedEvery() int64 {
 	const looksPerTurn, fewest = 4, 100 // more looks would be a load of their own
+	if r.Vacant && r.PerMessage > 0 {
+		return max(1, r.messagesIn(r.Size)/looksPerTurn)
+	}
 	if !r.OnlyBench || r.Unknown != "" {
 		return unlimited
 	}
@@ -168,6 +183,9 @@ func (r *room) caveat() string {
 
 // harm says what has happened in a room that has overflowed. The counters do not tell whose writes were the cause.
 func (r *room) harm() string {
+	if r.Vacant {
+		return "somebody else has subscribed during the run, and the load may have filled " + r.Name
+	}
 	switch r.WhenFull {
 	case driver.EvictsKeys:
 		return fmt.Sprintf("the server evicted %s during the run, because %s was full", phrase.Count(r.Overflowed, "key"), r.Name)

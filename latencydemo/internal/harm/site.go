@@ -28,10 +28,11 @@ type site struct {
 	Site
 	rooms   []*room // in the order in which they were first told
 	byKey   map[roomKey]*room
-	doubts  Doubts   // of all looks
-	open    Doubts   // of the latest look, unless the user accepts them
-	err     error    // of the latest look
-	history []moment // of the recent looks that have succeeded, the latest last
+	small   *smallLoad // nil unless the first look has left the free space unknown, and the user does not accept that
+	doubts  Doubts     // of all looks, but for those of small
+	open    Doubts     // of the latest look, unless the user accepts them
+	err     error      // of the latest look
+	history []moment   // of the recent looks that have succeeded, the latest last
 }
 
 type roomKey struct {
@@ -49,7 +50,7 @@ type moment struct {
 // socketTime is how long a written message may wait in the buffers of a server that still answers.
 const socketTime = 100 * time.Millisecond
 
-func (s *site) look(ctx context.Context, settled, delivered int64, lacking func() int64) {
+func (s *site) look(ctx context.Context, l Load, settled, delivered int64, lacking func() int64) {
 	now := moment{time.Now(), settled, delivered}
 	if s.Reached != nil {
 		now.reached = min(settled, s.Reached())
@@ -64,6 +65,9 @@ func (s *site) look(ctx context.Context, settled, delivered int64, lacking func(
 		if told.CountsOwn {
 			told.Overflowed = max(0, told.Overflowed-lacking())
 		}
+		if told.Vacant && s.AllowUnchecked { // its doubt says all that is known
+			told.Overflowed = 0
+		}
 		key := roomKey{told.Name, told.WhenFull}
 		if known := s.byKey[key]; known != nil {
 			told.Overflowed = max(told.Overflowed, known.Overflowed) // a restart resets the counters
@@ -73,8 +77,11 @@ func (s *site) look(ctx context.Context, settled, delivered int64, lacking func(
 		s.byKey[key] = newRoom(told)
 		s.rooms = append(s.rooms, s.byKey[key])
 	}
+	if len(s.history) == 0 && !s.AllowUnchecked {
+		s.small = newSmallLoad(seen, s.Label, l)
+	}
 	s.open = nil
-	for _, doubt := range DoubtsIn(seen, s.Label) {
+	for _, doubt := range slices.DeleteFunc(DoubtsIn(seen, s.Label), s.small.covers) {
 		if !slices.Contains(s.doubts, doubt) {
 			s.doubts = append(s.doubts, doubt)
 		}
@@ -129,7 +136,12 @@ func (b bothEnds) Look(ctx context.Context) (driver.Look, error) {
 	far, err := b.far.Look(ctx)
 	var all driver.Look
 	all.Add(near)
-	all.Add(driver.Look{Doubts: far.Doubts, Remedies: far.Remedies})
+	all.Add(far.WithoutRooms())
+	for doubt, f := range far.Footprints {
+		if twice, both := near.Footprints[doubt]; both {
+			all.Footprints[doubt] = f.Plus(twice)
+		}
+	}
 	for _, r := range far.Rooms {
 		i := slices.IndexFunc(near.Rooms, func(n driver.Room) bool { return n.Name == r.Name && n.WhenFull == r.WhenFull })
 		if i < 0 {

@@ -182,5 +182,6 @@ func (o *Options) Spec(args []string, stderr io.Writer) runplan.Spec {
 		Stderr:   stderr,
 
 		AllowUnchecked: o.Target.Unchecked(),
+		InSession:      o.HasParent(),
 	}
 }

@@ -32,6 +32,8 @@ func Check(ctx context.Context, p *runplan.Plan) (Checked, error) {
 	if err := p.CheckConnLimits(); err != nil {
 		return Checked{}, err
 	}
+	p = new(*p)
+	p.OnlyCheck = true
 	checked, err := check(ctx, p, allClients, largestBatch)
 	return checked, cmp.Or(err, checked.uselessPage)
 }
@@ -56,7 +58,7 @@ func check(ctx context.Context, p *runplan.Plan, rehearsals ...rehearsal) (Check
 
 func checkStart(ctx context.Context, p *runplan.Plan) (Checked, error) {
 	direct, log := *p, newJournal()
-	direct.Cluster, direct.Case.Link = nil, levels.Link{}
+	direct.Cluster, direct.Case.Link, direct.Checking = nil, levels.Link{}, true
 	s := &system{sides: newSides(&direct, log)}
 	if err := s.choose(); err != nil {
 		return Checked{}, err

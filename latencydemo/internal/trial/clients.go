@@ -137,7 +137,7 @@ func (c *clients) endByClient(f finding.Finding) {
 // judgePublishError aborts the trial if the publishers failed. It blames err only if no lost process
 // explains the failure.
 func (c *clients) judgePublishError(err error) {
-	if finding.CodeOf(err) == finding.CodeNoRoom {
+	if code := finding.CodeOf(err); code == finding.CodeNoRoom || code == finding.CodeHarmed {
 		c.log.stopForRoom(err)
 		return
 	}

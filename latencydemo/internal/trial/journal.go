@@ -77,7 +77,7 @@ func (j *journal) judgeEndSignal(ctx context.Context) {
 
 // stopForRoom notes that the guard has ended the load with err.
 func (j *journal) stopForRoom(err error) {
-	f := finding.CodeNoRoom.Reason("%v", err)
+	f := finding.CodeOf(err).Reason("%v", err)
 	if hinted, ok := errors.AsType[*cli.UsageError](err); ok {
 		f.Hint = hinted.Hint
 	}

@@ -123,7 +123,7 @@ func (s *system) closeGuard() {
 
 // aboutOthers returns the warnings that concern the other users of the server. broker holds those of its side.
 func (s *system) aboutOthers(broker finding.Findings) finding.Findings {
-	codes := []finding.Code{finding.CodeNotRuledOut, finding.CodeSpared, finding.CodeCleanUp}
+	codes := []finding.Code{finding.CodeNotRuledOut, finding.CodeSmallLoad, finding.CodeSpared, finding.CodeCleanUp}
 	all := slices.Concat(s.sides.log.Findings, broker).Distinct()
 	return slices.DeleteFunc(all, func(f finding.Finding) bool { return !slices.Contains(codes, f.Code) })
 }

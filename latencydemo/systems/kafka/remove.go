@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -88,7 +89,31 @@ func (c *cluster) deleteTopics(ctx context.Context, s *driver.Server) (failure e
 	return errors.Join(failure, c.deleteByName(ctx, own, batch))
 }
 
+// release takes the run's retention.bytes from a topic that stays, where it would delete the messages of others.
+func (r removal) release(ctx context.Context, topic driver.Object) string {
+	configs, err := r.admin.DescribeTopicConfigs(ctx, topic.Name)
+	if err == nil && len(configs) > 0 && configs[0].Err == nil {
+		if now := property(configs[0], retentionBytes); now != topic.Limit {
+			return fmt.Sprintf("it keeps the %s=%s that somebody else has set", retentionBytes, now)
+		}
+		var answers kadm.AlterConfigsResponses
+		answers, err = r.admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: retentionBytes, Value: new(noRetentionLimit)}}, topic.Name)
+		if err == nil && len(answers) > 0 && answers[0].Err == nil {
+			return fmt.Sprintf("the bench has changed its %s from %s to %s", retentionBytes, topic.Limit, noRetentionLimit)
+		}
+	}
+	return fmt.Sprintf("the bench could not lift the %s=%s that it has set, and at which Kafka deletes messages", retentionBytes, topic.Limit)
+}
+
 func (r removal) sight(ctx context.Context, topic driver.Object) (seen driver.Sighting, err error) {
+	seen, err = r.findUsers(ctx, topic)
+	if topic.Limit != "" {
+		seen.Release = func() string { return r.release(ctx, topic) }
+	}
+	return seen, err
+}
+
+func (r removal) findUsers(ctx context.Context, topic driver.Object) (seen driver.Sighting, err error) {
 	if topic.Named {
 		if seen, err = r.identify(ctx, topic.Name); err != nil || seen.Identity == "" || seen.Identity != topic.Identity {
 			return seen, err

@@ -95,7 +95,10 @@ func (d *disks) look(ctx context.Context, c *cluster, look *driver.Look) (replic
 		if dir.Err != nil { // it is offline, and takes no load
 			continue
 		}
-		_, measured := usableIn(dir).OrDoubt(look, fillsDisk)
+		_, measured := usableIn(dir).Get()
+		if !measured {
+			look.DoubtSpace(fillsDisk, usableIn(dir).WhyUnknown(), "", d.footprint())
+		}
 		dir.Topics.Each(func(p kadm.DescribedLogDirPartition) {
 			if at := (replica{partitionID{p.Topic, p.Partition}, dir.Broker}); !p.IsFuture && d.topics[p.Topic] != nil {
 				if sizes[at] = driver.Known(p.Size); measured {
@@ -110,6 +113,16 @@ func (d *disks) look(ctx context.Context, c *cluster, look *driver.Look) (replic
 	return sizes, nil
 }
 
+// footprint supposes that all replicas lie on one disk. The files of a deleted topic stay for a minute.
+func (d *disks) footprint() driver.Footprint {
+	const ofReplica = 32 << 10 // its directory and small files; the indexes are sparse
+	f := driver.Footprint{Fixed: int64(d.replicas) * ofReplica, Lasting: true}
+	for _, topic := range d.topics {
+		f.PerMessage += float64(topic.filled*topic.Partitions.NumReplicas()) * topic.share
+	}
+	return f
+}
+
 func (d *disks) describe(ctx context.Context, c *cluster) (kadm.DescribedAllLogDirs, error) {
 	if d.unasked.Doubts != nil {
 		return nil, nil
@@ -121,9 +134,9 @@ func (d *disks) describe(ctx context.Context, c *cluster) (kadm.DescribedAllLogD
 	dirs, err := describeLogDirs(ctx, c, slices.Collect(maps.Keys(d.hosts)), partitions)
 	switch {
 	case isDenied(err):
-		d.unasked.DoubtUnless(fillsDisk, "the user may not describe the cluster", "allow the user Describe on the cluster")
+		d.unasked.DoubtSpace(fillsDisk, "the user may not describe the cluster", "allow the user Describe on the cluster", d.footprint())
 	case err != nil && len(dirs) == 0 && len(d.placed) == 0 && c.lacks(ctx, kmsg.DescribeLogDirs):
-		d.unasked.Doubt(fillsDisk, "it does not describe its log directories")
+		d.unasked.DoubtSpace(fillsDisk, "it does not describe its log directories", "", d.footprint())
 	}
 	return dirs, err
 }

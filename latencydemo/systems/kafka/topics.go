@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"felix/internal/small/optional"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
 )
@@ -122,7 +123,6 @@ const recordsPerRequest = 5000
 
 // createTopics lists each topic as the trial's own unless the server refuses it. Without an answer, it may yet be created.
 func createTopics(ctx context.Context, c *cluster, t *driver.Trial, s *driver.Server, topics []string) error {
-	object := func(topic string) driver.Object { return s.NewObject(t, kindTopic, topic) }
 	config, err := parseTopic(t)
 	if err != nil {
 		return err
@@ -136,6 +136,13 @@ func createTopics(ctx context.Context, c *cluster, t *driver.Trial, s *driver.Se
 		maps.DeleteFunc(properties, func(name string, _ *string) bool {
 			return (name == "retention.bytes" || name == segmentBytes) && config.properties[name] == ""
 		})
+	}
+	object := func(topic string) driver.Object {
+		o := s.NewObject(t, kindTopic, topic)
+		if limit := optional.OrZero(properties[retentionBytes]); limit != noRetentionLimit {
+			o.Limit = limit
+		}
+		return o
 	}
 	partitions := t.Case.PartitionCount()
 	first := min(partitions, recordsPerRequest)
@@ -204,7 +211,7 @@ func withinQuota(ctx context.Context, topics []string, request func(topics []str
 	return err
 }
 
-const segmentBytes = "segment.bytes"
+const segmentBytes, retentionBytes, noRetentionLimit = "segment.bytes", "retention.bytes", "-1"
 
 func refusesProperties(err error) bool {
 	return errors.Is(err, kerr.PolicyViolation) || errors.Is(err, kerr.InvalidConfig)

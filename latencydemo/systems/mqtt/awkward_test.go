@@ -348,7 +348,7 @@ func (s *session) subscribe(body fields) {
 		s.disconnect(packets.DisconnectSharedSubscriptionNotSupported)
 		return
 	}
-	if sub.filter == runplan.OwnStream {
+	if sub.filter == runplan.OwnStream || strings.HasPrefix(sub.filter, "latencydemo-") {
 		if a.asked++; a.deafFrom > 0 && a.asked >= a.deafFrom {
 			sub.from = sub.from.Add(time.Hour)
 		}

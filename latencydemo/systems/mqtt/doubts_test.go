@@ -61,6 +61,40 @@ func deviceGetsOrder(t *testing.T, addr string) bool {
 	}
 }
 
+// The marker of a refused run took the last place in the queue of an offline session.
+func TestRefusedRunLeavesQueuesAlone(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		filter  string
+		waiting int
+		want    finding.Code
+	}{
+		"one free place":   {"#", 2, finding.CodeNotRuledOut},
+		"of another topic": {filter: "orders"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			addr := mqtt.StartMosquitto(t, "max_queued_messages 3\nmax_inflight_messages 1", "").Addr
+			addDevice(t, addr, tt.filter).Close()
+			shop := connectNeighbour(t, addr, "shop")
+			for range tt.waiting {
+				request[*packets.PubackPacket](shop, func() {
+					header := packets.FixedHeader{MessageType: packets.Publish, Qos: 1}
+					shop.send(&packets.PublishPacket{FixedHeader: header, MessageID: 1, TopicName: "orders", Payload: []byte("earlier")})
+				})
+			}
+			err := systemtest.Check(t, addr, "", workload.Case{System: workload.SystemMQTT}, trialtest.Checked)
+			if finding.CodeOf(err) != tt.want || (err == nil) != (tt.waiting == 0) {
+				t.Errorf("got %v, want the code %q", err, tt.want)
+			}
+			if !deviceGetsOrder(t, addr) {
+				t.Error("the device has lost an order")
+			}
+		})
+	}
+}
+
 const allTopics = "topic readwrite #\n"
 
 func TestMQTTNamesItsDoubts(t *testing.T) {

@@ -150,7 +150,7 @@ func (w *dropWatch) take(topic, payload []byte) {
 		case w.uptimes <- struct{}{}:
 		default:
 		}
-	case sysOffline, sysSessions, sysConnected, sysStored:
+	case sysOffline, sysSessions, sysConnected, sysStored, sysRetained:
 		w.clients[string(topic)] = driver.Known(int64(value))
 	case sysHeap:
 		w.latest.heap = int64(value)
@@ -201,6 +201,15 @@ func (w *dropWatch) stored() driver.Told[int64] {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.clients[sysStored]
+}
+
+// hasEmptyQueues reports whether the server is known to hold no messages but the retained ones.
+func (w *dropWatch) hasEmptyQueues() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	stored, toldStored := w.clients[sysStored].Get()
+	retained, toldRetained := w.clients[sysRetained].Get()
+	return toldStored && toldRetained && stored <= retained
 }
 
 var offlineUntold = driver.Unknown[int64]("$SYS does not tell who is offline")

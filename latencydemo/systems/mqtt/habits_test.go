@@ -121,7 +121,7 @@ func TestMQTTReportsLateSubscriptions(t *testing.T) {
 func TestMQTTLossesStayFaults(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
-	const secondOfTheLoad = 4 // after the inspection, the check and the first
+	const secondOfTheLoad = 5 // after the choice of a topic, the inspection, the check and the first
 	for name, h := range map[string]habits{
 		"late and lossy": {lag: 20 * time.Millisecond, resend: true, losesEvery: 10}, "never in effect": {deafFrom: secondOfTheLoad},
 	} {

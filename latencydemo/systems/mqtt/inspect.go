@@ -30,7 +30,8 @@ const (
 	sysConnected = "$SYS/broker/clients/connected"
 	sysOffline   = "$SYS/broker/clients/disconnected" // the persistent sessions whose clients are not connected
 
-	sysStored = "$SYS/broker/store/messages/count" // those in any queue, and the retained ones
+	sysStored   = "$SYS/broker/store/messages/count" // those in any queue, and the retained ones
+	sysRetained = "$SYS/broker/retained messages/count"
 )
 
 // inspection is a connection for questions to the server.
@@ -41,6 +42,7 @@ type inspection struct {
 	patience time.Duration   // for a retained message
 	probed   map[string]bool // the topics to which checkTopic has sent markers
 	marker   []byte
+	unqueued bool // the markers have QoS 0, so that no offline session keeps one
 
 	unmatched atomic.Bool // the server has answered that a marker has no subscriber
 }
@@ -216,7 +218,7 @@ func (in *inspection) hasEnded() bool {
 func (in *inspection) probe(ctx context.Context, stream string) error {
 	in.Lock()
 	defer in.Unlock()
-	if most := in.limits.qos; most == nil || *most > 0 {
+	if most := in.limits.qos; !in.unqueued && (most == nil || *most > 0) {
 		in.qos = 1 // so that the server answers
 	} else {
 		in.qos = 0

@@ -109,7 +109,7 @@ func TestMQTTRefusals(t *testing.T) {
 			tt.c.System = workload.SystemMQTT
 			tt.c.Topology, tt.c.SystemSet = workload.TopologyExternal, runplan.WithTLSOff(tt.c.SystemSet)
 			_, err := trialtest.Try(t.Context(), tt.c, func(s *runplan.Spec) {
-				s.External = &runplan.External{Addr: mqtt.StartMosquitto(t, tt.conf, tt.acl).Addr, Stream: "latency"}
+				s.External = &runplan.External{Addr: mqtt.StartMosquitto(t, tt.conf, tt.acl).Addr, Stream: "latency", StreamNamed: tt.c.Streams > 2}
 				s.Sizes.IdleTimeout = 0 // for which the check waits for its message
 			})
 			if err == nil || !strings.Contains(err.Error(), tt.want) {

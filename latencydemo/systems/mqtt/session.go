@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/base32"
 	"fmt"
-	"strconv"
 	"time"
 
 	"felix/internal/cli"
@@ -40,33 +39,39 @@ func sessionExpiry(c *driver.Case) time.Duration { return time.Hour + 2*c.Backlo
 const kindSession driver.ObjectKind = "session"
 
 // Prepare implements driver.Preparer. It creates nothing, but removes the sessions of the subscribers, even if their process has died.
+// It refuses a run before its first marker, if that could do harm.
 func (m system) Prepare(ctx context.Context, t *driver.Trial, s *driver.Server) ([]string, func(context.Context) error, error) {
-	if !workload.Has(&t.Case, workload.PausedSubscribers) {
-		return s.Streams, nil, nil
+	if err := admitMarkers(ctx, t, s); err != nil {
+		return nil, nil, err
 	}
-	return topicsOfDevices(ctx, t, s), func(ctx context.Context) error { return m.Remove(ctx, t, s) }, nil
+	leavesSessions := workload.Has(&t.Case, workload.PausedSubscribers)
+	topics, err := ownTopics(ctx, t, s, t.InUse || t.UsersServer && leavesSessions)
+	if err != nil || !leavesSessions {
+		return topics, nil, err
+	}
+	return topics, func(ctx context.Context) error { return m.Remove(ctx, t, s) }, nil
 }
 
-// topicsOfDevices returns topics of the trial's own, if the user has named none and may use them. A session that is left then
-// gets no message of a later run, whose count of drops it would spoil.
-func topicsOfDevices(ctx context.Context, t *driver.Trial, s *driver.Server) []string {
-	if !t.UsersServer || s.StreamsNamed {
-		return s.Streams
+// ownTopics returns topics of the trial's own, if they are wanted, and the user has named none and may use them. Then no subscriber
+// of the default topic gets the load, and no session that an earlier run has left, which would spoil the count of drops.
+func ownTopics(ctx context.Context, t *driver.Trial, s *driver.Server, wanted bool) ([]string, error) {
+	if !wanted || s.StreamsNamed {
+		return s.Streams, nil
 	}
-	own := make([]string, len(s.Streams))
-	for i := range own {
-		own[i] = clients.TrialPrefix(s) + strconv.Itoa(i)
-	}
+	own := clients.OwnNames(s)
 	in, err := dialInspection(ctx, t, s)
-	if err != nil { // Inspect reports it
-		return s.Streams
+	if err != nil {
+		return nil, err
 	}
 	defer in.Close()
-	in.Spread = spreadOf(t)
-	if in.limits.check(t, own) != nil || in.checkTopic(ctx, own[0], qos(t), driver.Timeout{After: in.patience}) != nil {
-		return s.Streams
+	if in.version == version311 && versionOf(t) != version311 && !s.AcceptsDoubts() { // the survey will refuse that server
+		return s.Streams, nil
 	}
-	return own
+	in.Spread, in.unqueued = spreadOf(t), true
+	if in.limits.check(t, own) != nil || in.checkTopic(ctx, own[0], qos(t), driver.Timeout{After: in.patience}) != nil {
+		return s.Streams, nil
+	}
+	return own, nil
 }
 
 // listSessions notes the sessions that the subscribers will begin.

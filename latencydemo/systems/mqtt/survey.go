@@ -29,6 +29,9 @@ type survey struct {
 	stored        driver.Told[int64] // messages before the run, which may all be in one queue
 	drops         *dropWatch         // nil unless those of the server may be the load's doing, and may hit others
 	droppedBefore uint64             // by the watches that outages have ended
+
+	expectsNewcomers bool        // the server tells that nobody subscribes to the sibling of the load's topics
+	asking           *inspection // for that question; nil before the first
 }
 
 var nobody, somebody = driver.Known[int64](0), driver.Known[int64](1)
@@ -43,21 +46,74 @@ func (system) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (dr
 		if v.subscribed != nobody && isMosquitto(t) {
 			v.watchStatistics(ctx)
 		}
+		v.expectsNewcomers = v.subscribed == nobody && nobody == node.BeforeClients("sibling", func() driver.Told[int64] {
+			if found, err := v.askSibling(ctx); found || err != nil {
+				v.Close()
+				return somebody
+			}
+			return nobody
+		})
 		return v
 	}), nil
+}
+
+// admitMarkers refuses a run whose first marker could take the last place in the queue of an offline session. Only mosquitto tells of those.
+func admitMarkers(ctx context.Context, t *driver.Trial, s *driver.Server) error {
+	if t.End != driver.BothEnds || s.AcceptsDoubts() {
+		return nil
+	}
+	supposed := *t
+	supposed.Facts = &driver.Facts{Server: "mosquitto of any version"}
+	w, err := dialDropWatch(ctx, &supposed, s, sysOffline, sysSessions, sysConnected, sysStored, sysRetained)
+	if errors.Is(err, driver.ErrUnknown) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	defer w.Close()
+	if !t.FollowsCheck { // the retained counts may be out of date, or have expired
+		w.awaitRenewal(ctx, renewalPatience(ctx))
+	}
+	var look driver.Look
+	if offline, _ := w.offline().Get(); offline > 0 && !w.hasEmptyQueues() {
+		look.DoubtUnless("even one message crowds out those of a subscriber that is offline",
+			"messages wait on the server, and it does not tell the topics of its "+phrase.Count(offline, "offline session"),
+			"try again when those have fetched their messages")
+	}
+	return s.Admit(look)
+}
+
+// dialVersion5 connects with the version of MQTT in which a server can tell that nobody subscribes.
+func (v *survey) dialVersion5(ctx context.Context) (*inspection, error) {
+	t := *v.trial
+	t.Set = maps.Clone(t.Set)
+	t.Set[setVersion] = "5"
+	return dialInspection(ctx, &t, v.node)
+}
+
+// askSibling reports whether somebody subscribes to a wildcard that covers the load.
+func (v *survey) askSibling(ctx context.Context) (found bool, err error) {
+	if v.asking == nil || v.asking.hasEnded() {
+		in, err := v.dialVersion5(ctx)
+		if err != nil {
+			return false, err
+		}
+		v.asking = in
+	}
+	v.asking.unmatched.Store(false)
+	err = v.asking.probe(ctx, clients.Sibling(v.trial, v.node, '/'))
+	return err == nil && !v.asking.unmatched.Load(), err
 }
 
 // askSubscribed sends markers. In MQTT 5 a server may answer that a message has no subscriber (section 3.4.2.1), and mosquitto
 // does. That covers wildcards and offline sessions, and needs no right to $SYS.
 func (v *survey) askSubscribed(ctx context.Context) driver.Told[int64] {
 	untold := driver.Unknown[int64]("the server does not tell who subscribes")
-	t := *v.trial
-	if t.End != driver.BothEnds || versionOf(&t) == version311 && !isMosquitto(&t) { // the middle of a path subscribes too
+	t := v.trial
+	if t.End != driver.BothEnds || versionOf(t) == version311 && !isMosquitto(t) { // the middle of a path subscribes too
 		return untold
 	}
-	t.Set = maps.Clone(t.Set)
-	t.Set[setVersion] = "5"
-	in, err := dialInspection(ctx, &t, v.node)
+	in, err := v.dialVersion5(ctx)
 	if err != nil {
 		return untold
 	}
@@ -65,13 +121,13 @@ func (v *survey) askSubscribed(ctx context.Context) driver.Told[int64] {
 	if most := in.limits.qos; most != nil && *most == 0 {
 		return untold
 	}
-	return clients.CountSubscribers(&t, v.node, '/', func(topic string) driver.Told[int64] {
+	return clients.CountSubscribers(t, v.node, '/', func(topic string) driver.Told[int64] {
 		in.unmatched.Store(false)
 		err := in.probe(ctx, topic)
 		switch refusal, refused := errors.AsType[*refusalError](err); {
 		case err == nil && in.unmatched.Load(), refused && refusal.code == packets.PubackNotAuthorized: // which Probe then reports
 			return nobody
-		case err == nil && isMosquitto(&t):
+		case err == nil && isMosquitto(t):
 			return somebody
 		}
 		return untold.Unless(phrase.Either(err == nil, otherTopic+", if the server tells that, as mosquitto does", ""))
@@ -112,15 +168,20 @@ func (v *survey) Look(ctx context.Context) (look driver.Look, _ error) {
 	const noWay = "MQTT has no way to ask for free space"
 	maxQueued, _ := strconv.ParseInt(v.trial.Set[setMaxQueued], 10, 64) // Promise has checked it
 	if c := &v.trial.Case; workload.Has(c, workload.PausedSubscribers) {
-		look.Doubt("the backlog fills the server's memory or disk", noWay)
+		look.DoubtSpace("the backlog fills the server's memory or disk", noWay, "", footprint(c))
 	} else if maxQueued == 0 && (len(c.Stall) > 0 || c.Load == workload.LoadFlood) { // at its memory_limit, mosquitto disconnects anybody
-		look.Doubt("the unlimited queues of the run's subscribers fill the server's memory", noWay)
+		look.DoubtSpace("the unlimited queues of the run's subscribers fill the server's memory", noWay, "", footprint(c))
+	}
+	if v.expectsNewcomers {
+		come, err := v.askSibling(ctx)
+		look.Add(clients.Newcomers(driver.Room{Name: "the queue of that subscriber", WhenFull: driver.DropsUnread}, come))
+		return look, err
 	}
 	if v.subscribed == nobody {
 		return look, nil
 	}
 	remedy := phrase.Either(v.subscribed == somebody, otherTopic, v.subscribed.Remedy())
-	look.DoubtUnless("the load crowds out the messages of another subscriber of "+v.node.Streams[0], v.whyUnseen(), remedy)
+	look.DoubtUnless("the load crowds out the messages of another subscriber of "+clients.InDoubts(v.node), v.whyUnseen(), remedy)
 	if v.drops != nil {
 		dropped, age, err := v.dropped(ctx)
 		if err != nil {
@@ -143,6 +204,13 @@ func (v *survey) Look(ctx context.Context) (look driver.Look, _ error) {
 		})
 	}
 	return look, nil
+}
+
+// footprint allows for a server that keeps a copy of a message for each subscriber, both in its memory and on its disk.
+func footprint(c *driver.Case) driver.Footprint {
+	const places, ofMessage, ofConnection = 2, 256, 32 << 10
+	copies := places * max(1, c.Fanout+workload.RepliesPerMessage(c))
+	return driver.Footprint{PerMessage: float64(copies * (c.MessageBytes() + ofMessage)), PerConn: ofConnection}
 }
 
 // dropped returns the server's drops from the start of the survey until age ago.
@@ -184,6 +252,9 @@ func (v *survey) whyUnseen() string {
 }
 
 func (v *survey) Close() {
+	if v.asking != nil {
+		v.asking.Close()
+	}
 	if v.drops != nil {
 		v.drops.Close()
 	}

@@ -31,7 +31,7 @@ func asBench(spec *runplan.Spec) { spec.Login.Token = "bench:p" }
 
 // withUnread returns a stream with a limit and unread messages, for a user who may not make one call of the API.
 func withUnread(t *testing.T, call string) (*usersNATS, drivertest.Endangered) {
-	s := startWithRights(t, fmt.Sprintf(`publish {allow: ["a.>", "$JS.API.>"], deny: "$JS.API.%s"}`, cmp.Or(call, "NONE")))
+	s := startWithRights(t, fmt.Sprintf(`publish {allow: ["a.>", "$JS.API.>", "$SYS.REQ.ACCOUNT.PING.CONNZ"], deny: "$JS.API.%s"}`, cmp.Or(call, "NONE")))
 	o := owner{t, s.jetStream()}
 	o.stream("a", jetstream.StreamConfig{MaxMsgs: 500})
 	o.reader("a", "", 0)

@@ -55,7 +55,9 @@ func TestRepliesToTheWrongInbox(t *testing.T) {
 	const mapping = `mappings { "latency.reply.0": [{destination: "latency.reply.1", weight: 50%}] }`
 	s := servertest.Start(t, "nats", servertest.Options{Config: mapping})
 	c := workload.Case{System: workload.SystemNATS, Reply: true, Publishers: 2, Rate: 500, Awake: workload.AwakeOff}
-	r, err := systemtest.Reach(t, s, c, func(spec *runplan.Spec) { spec.Sizes.Total, spec.Sizes.IdleTimeout = 100, 2*time.Second })
+	r, err := systemtest.Reach(t, s, c, func(spec *runplan.Spec) {
+		spec.Sizes.Total, spec.Sizes.IdleTimeout, spec.External.StreamNamed = 100, 2*time.Second, true
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

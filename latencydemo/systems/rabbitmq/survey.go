@@ -64,14 +64,17 @@ func (rabbitMQ) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (
 
 // doubt adds to look that harm cannot be ruled out, because the server has not told something.
 func doubt(look *driver.Look, harm string, why error) {
-	var remedy string
+	look.DoubtUnless(harm, why.Error(), remedyFor(why))
+}
+
+func remedyFor(why error) string {
 	switch {
 	case errors.Is(why, errNoManagement):
-		remedy = "enable the plugin rabbitmq_management, and name its port with --broker-admin"
+		return "enable the plugin rabbitmq_management, and name its port with --broker-admin"
 	case errors.Is(why, errNoRight):
-		remedy = "give the user the tag monitoring"
+		return "give the user the tag monitoring"
 	}
-	look.DoubtUnless(harm, why.Error(), remedy)
+	return ""
 }
 
 func (v *survey) Look(ctx context.Context) (driver.Look, error) {

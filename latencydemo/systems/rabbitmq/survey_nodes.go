@@ -106,7 +106,7 @@ func (w *nodeWatch) look(ctx context.Context, m *management) (look driver.Look, 
 	}
 	const harm = "the load fills the server's memory or disk"
 	if w.untold != nil {
-		doubt(&look, harm, w.untold)
+		look.DoubtSpace(harm, w.untold.Error(), remedyFor(w.untold), w.footprint())
 	} else if len(w.nodes) == 0 {
 		look.Doubt(harm, "the management API lists no nodes")
 	}
@@ -162,6 +162,13 @@ func (d demand) memory(node string, left headroom) driver.Room {
 		r.PerMessage = d.copies * indexMemory
 	}
 	return r
+}
+
+// footprint counts each copy of a message both in the memory and on the disk.
+func (d demand) footprint() driver.Footprint {
+	return driver.Footprint{
+		PerMessage: d.copies * (2*d.size + heldOverhead + storedOverhead), PerConn: connectionMemory, Lasting: d.unread || d.outlives,
+	}
 }
 
 // disk counts transient messages too, because a long queue writes them out.

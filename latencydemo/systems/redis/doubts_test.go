@@ -15,6 +15,7 @@ import (
 	"felix/latencydemo/driver/drivertest"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
+	"felix/latencydemo/internal/trial/trialtest"
 	"felix/latencydemo/systems/internal/systemtest"
 	"felix/latencydemo/systems/redis/resp"
 )
@@ -70,6 +71,16 @@ func TestStreamsNameTheirDoubts(t *testing.T) {
 			return drivertest.Endangered{Addr: s.Addr, Token: "bench:pw", Stream: "orders", Intact: intact}
 		},
 	})
+}
+
+func TestRefusedCheckPublishesNothing(t *testing.T) {
+	racetest.Heavy(t)
+	s := startRedis(t, "user bench on >pw &* +publish +subscribe")
+	err := systemtest.Check(t, s.Addr, "bench:pw", workload.Case{System: workload.SystemRedis}, trialtest.Checked)
+	systemtest.WantUsageError(t, err, "may not call INFO", "+info")
+	if calls := do(t, redisAdmin(t, s), "INFO", "commandstats").Text; strings.Contains(calls, "cmdstat_publish") {
+		t.Errorf("it has published:\n%s", calls)
+	}
 }
 
 func evicted(t *testing.T, admin *resp.Client) string {

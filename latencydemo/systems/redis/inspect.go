@@ -25,10 +25,14 @@ func (pubSub) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	defer c.Close()
 	facts.Server, facts.Clustered = serverVersion(ctx, c)
 	facts.CutsOff = tlsDefect(facts.Server, s.TLS != nil)
+	facts.Set = map[string]string{}
+	if strings.HasPrefix(facts.Server, "valkey ") {
+		addUncounted(ctx, c, facts.Set)
+	}
 	if !t.UsersServer {
 		return facts, nil
 	}
-	facts.FreeBytes, facts.Set = askFreeBytes(ctx, c, t, s), map[string]string{}
+	facts.FreeBytes = askFreeBytes(ctx, c, t, s)
 	facts.IdleLimit = askIdleLimit(ctx, c, t)
 	addClientMemory(ctx, c, t, facts.Set)
 	if limit, told := limitIn(configValue(ctx, c, limitKey), "pubsub"); told { // hosted servers often refuse CONFIG
@@ -45,10 +49,33 @@ func (pubSub) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	if !t.Subscribes() {
 		return facts, nil
 	}
-	if spread := spreadOf(t); spread.Wide() {
-		return facts, checkPatterns(ctx, s, c, spread, s.Streams)
+	return facts, checkSubscription(ctx, t, s, c, s.Streams)
+}
+
+// Prepare implements driver.Preparer. On a server in use it takes channels of the trial's own, if the user has named none and may
+// subscribe to them.
+func (pubSub) Prepare(ctx context.Context, t *driver.Trial, s *driver.Server) ([]string, func(context.Context) error, error) {
+	if !t.InUse || s.StreamsNamed {
+		return s.Streams, nil, nil
 	}
-	return facts, checkChannels(ctx, s, c, s.Streams)
+	c, err := dial(ctx, s)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer c.Close()
+	own := clients.OwnNames(s)
+	if err := checkSubscription(ctx, t, s, c, own); err != nil {
+		return s.Streams, nil, unlessRefusal(err)
+	}
+	return own, nil, nil
+}
+
+// checkSubscription subscribes c to the streams, so it can only be closed.
+func checkSubscription(ctx context.Context, t *driver.Trial, s *driver.Server, c *resp.Client, streams []string) error {
+	if spread := spreadOf(t); spread.Wide() {
+		return checkPatterns(ctx, s, c, spread, streams)
+	}
+	return checkChannels(ctx, s, c, streams)
 }
 
 // isStream reports whether the server tells that a key is a Stream.

@@ -49,7 +49,7 @@ func (pubSub) Settings() []driver.Setting {
 	}, clients.PingTimeout}
 }
 
-// Promise reports that a slow subscriber is cut off, unless its output buffer is unlimited.
+// Promise reports that a slow subscriber is cut off, unless its output buffer is unlimited or does not count the messages.
 func (pubSub) Promise(t *driver.Trial) (runrecord.Promise, error) {
 	p := runrecord.Promise{Ack: runrecord.AckReceived, SlowReader: runrecord.SlowCutOff, Batch: t.Batch()}
 	if t.Case.Acks == workload.AcksNone {
@@ -59,7 +59,7 @@ func (pubSub) Promise(t *driver.Trial) (runrecord.Promise, error) {
 	if err != nil {
 		return p, fmt.Errorf("%s=%s: %w", setOutputBuffer, t.Set[setOutputBuffer], err)
 	}
-	if limit.hard == 0 && limit.soft == 0 {
+	if limit.lowest() == 0 || escapesLimit(t, limit) {
 		p.SlowReader = runrecord.SlowCatchUp
 	}
 	p.SlowReaderAssumed = t.Assumed(setOutputBuffer)

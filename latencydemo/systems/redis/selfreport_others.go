@@ -15,7 +15,7 @@ import (
 var (
 	questionCommands = []string{
 		"auth", "hello", "ping", "select", "info", "type", "slowlog", "slowlog|get", "client", "client|list", "config", "config|get",
-		"cluster", "cluster|nodes", "pubsub", "pubsub|channels", "pubsub|numpat",
+		"cluster", "cluster|nodes", "pubsub", "pubsub|channels", "pubsub|numpat", "pubsub|numsub",
 	}
 	channelCommands = []string{"publish", "subscribe", "psubscribe"}
 	streamCommands  = []string{

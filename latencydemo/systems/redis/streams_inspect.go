@@ -14,11 +14,15 @@ import (
 
 // Inspect asks how the server keeps its keys, and where each stream ends.
 func (streams) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Facts, error) {
+	const plenty = 1 << 30 // from which on the clients do as without a limit
 	facts := driver.Facts{Client: socket.OwnClient}
 	err := inDatabase(ctx, s, func(c *resp.Client) error {
 		facts.Server, _ = serverVersion(ctx, c)
 		facts.CutsOff = tlsDefect(facts.Server, s.TLS != nil)
 		facts.Set, facts.FreeBytes = storageFacts(ctx, c, t), askFreeBytes(ctx, c, t, s)
+		if onDisk := freeForSnapshots(ctx, c, t, s); onDisk > 0 && onDisk < cmp.Or(facts.FreeBytes, plenty) {
+			facts.FreeBytes = onDisk
+		}
 		facts.IdleLimit = askIdleLimit(ctx, c, t)
 		addFileFacts(&facts, s)
 		addClientMemory(ctx, c, t, facts.Set)

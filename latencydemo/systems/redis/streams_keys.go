@@ -110,10 +110,11 @@ func (d streams) Prepare(
 		if err := checkLimitedAccess(t, access, s.Streams[0]); err != nil {
 			return err
 		}
-		for i, key := range s.Streams {
-			if !s.StreamsNamed {
-				key = clients.TrialPrefix(s) + strconv.Itoa(i)
-			}
+		names := s.Streams
+		if !s.StreamsNamed {
+			names = clients.OwnNames(s)
+		}
+		for _, key := range names {
 			if err := cmp.Or(ctx.Err(), prepareStream(lasting, c, t, s, o, key, access != "")); err != nil {
 				return err
 			}

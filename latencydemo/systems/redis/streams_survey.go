@@ -45,20 +45,24 @@ func (streams) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 		return nil, err
 	}
 	load := memoryLoad(t, o, len(users) > 0)
-	var fileBytes float64
+	var appended float64
 	if t.Set[setAppendOnly] == "yes" || t.Assumed(setAppendOnly) {
 		const commandBytes, deliveryBytes = 100, 400 // the file also gets an XCLAIM and an XACK for each delivery
-		fileBytes = float64(t.Case.MessageBytes() + commandBytes + t.Case.Fanout*deliveryBytes)
+		appended = float64(t.Case.MessageBytes() + commandBytes + t.Case.Fanout*deliveryBytes)
 	}
 	return clients.SurveyEach(t, s, func(node *driver.Server) driver.Survey {
-		v := &survey{questioner: questioner{server: node, dial: dialDatabase}, load: load, payload: entryBytes(&t.Case), fileBytes: fileBytes}
+		v := &survey{questioner: questioner{server: node, dial: dialDatabase}, load: load, payload: entryBytes(&t.Case)}
 		v.buffered, v.sizeRatio = bufferLoad(&t.Case, o), sizeRatio(&t.Case)
+		v.files = files{appended: appended, snapshots: true}
+		v.footprint = footprintOfStreams(&t.Case, load, v.buffered)
 		listeners := keyListeners(t, node)
 		_ = v.asking(ctx, func(c *resp.Client) error { // after an error they stay unknown
 			v.learnConfig(ctx, c)
+			v.files.snapshots = takesSnapshots(ctx, c)
 			if conf, _ := v.config.Get(); conf.announcesEntries() {
 				listeners.count = driver.Unknown[int64]("Redis does not tell who subscribes to keyspace notifications")
 				listeners.find(ctx, c, v.config)
+				listeners.haveCome = anySubscriber
 			}
 			return nil
 		})
@@ -81,6 +85,28 @@ func (streams) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 		}
 		return v
 	}), nil
+}
+
+// footprintOfStreams adds to each entry that every group may note it as pending, and may have it in a reply.
+func footprintOfStreams(c *driver.Case, entries, replies driver.Room) driver.Footprint {
+	const pendingBytes, streamBytes = 64, 16 << 10
+	f := driver.Footprint{
+		PerMessage: entries.PerMessage + float64(c.Fanout*pendingBytes), Fixed: int64(c.AllStreams()+c.ReplyStreams()) * streamBytes, Lasting: entries.Lasting,
+	}
+	const littleOfASmallLoad = 4 << 20 // otherwise the number of messages is the closer bound
+	if ofReplies := replies.AtMost - bytesOfConns(c); ofReplies < littleOfASmallLoad {
+		f.Fixed += ofReplies
+	} else {
+		f.PerMessage += replies.PerMessage
+	}
+	return f
+}
+
+// anySubscriber is otherSubscribers.haveCome for a trial whose own clients subscribe to no channel.
+func anySubscriber(ctx context.Context, c *resp.Client) (bool, error) {
+	listed, err := askBuffers(ctx, c, "pubsub")
+	buffers, _ := listed.Get()
+	return len(buffers) > 0, err
 }
 
 // keyListeners returns the subscribers of keyspace notifications, as yet nobody.

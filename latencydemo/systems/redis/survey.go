@@ -3,7 +3,6 @@ package redis
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"os"
 	"strconv"
 	"strings"
@@ -12,7 +11,6 @@ import (
 	"felix/internal/plan/runsize"
 	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
-	"felix/latencydemo/systems/internal/disk"
 	"felix/latencydemo/systems/redis/resp"
 )
 
@@ -32,6 +30,8 @@ type memoryInfo struct {
 	evictedClients driver.Told[int64] // since the server's start
 	ofLinks        int64              // bytes in the buffers of all links of a cluster
 	replicas       int64
+
+	saveFailed bool // the latest snapshot or write to the append-only file has, after which the server refuses writes
 }
 
 // figure returns a number from the reply to INFO.
@@ -75,6 +75,7 @@ func askMemory(ctx context.Context, c *resp.Client) (driver.Told[memoryInfo], er
 		evicts: info["maxmemory_policy"] != "noeviction", evicted: info.figure("evicted_keys"),
 		ofClients: info.figure("mem_clients_normal"), evictedClients: info.figure("evicted_clients"),
 	}
+	m.saveFailed = info["rdb_last_bgsave_status"] == "err" || info["aof_last_write_status"] == "err"
 	m.ofLinks, _ = info.figure("mem_cluster_links").Get() // it came together with their limit
 	m.replicas, _ = info.figure("connected_slaves").Get()
 	if exempt, told := info.figure("mem_not_counted_for_evict").Get(); told {
@@ -130,17 +131,17 @@ func sizeRatio(c *driver.Case) float64 {
 // survey implements driver.Survey for one node.
 type survey struct {
 	questioner
-	load      driver.Room // how the load takes memory
-	buffered  driver.Room // how it takes the memory of clients
-	payload   float64     // bytes of a message
-	sizeRatio float64     // of the largest message to the mean
-	// fileBytes is what a message adds to the append-only file. It is 0 if the load is known not to reach one.
-	fileBytes float64
+	load      driver.Room      // how the load takes memory
+	buffered  driver.Room      // how it takes the memory of clients
+	payload   float64          // bytes of a message
+	sizeRatio float64          // of the largest message to the mean
+	footprint driver.Footprint // in the memory
+	files     files
 	// more adds what is special to Pub/Sub or to Streams.
 	more func(context.Context, *resp.Client, *driver.Look) error
 
-	first  *memoryInfo
-	config driver.Told[config] // see learnConfig
+	first, latest *memoryInfo
+	config        driver.Told[config] // see learnConfig
 }
 
 // learnConfig must precede the first Look. After an error, the configuration stays unknown.
@@ -158,15 +159,7 @@ func (s *survey) perConn() int64 {
 
 func (s *survey) Look(ctx context.Context) (look driver.Look, err error) {
 	err = s.asking(ctx, func(c *resp.Client) error {
-		memory, err := askMemory(ctx, c)
-		if err != nil {
-			return err
-		}
-		s.addRooms(memory, &look)
-		if m, known := memory.Get(); known {
-			err = s.addBufferRooms(ctx, c, &m, &look)
-		}
-		if err != nil {
+		if err := s.addOwnRooms(ctx, c, &look); err != nil {
 			return err
 		}
 		return s.more(ctx, c, &look)
@@ -177,19 +170,28 @@ func (s *survey) Look(ctx context.Context) (look driver.Look, err error) {
 	return look, err
 }
 
+// addOwnRooms adds all but those of s.more.
+func (s *survey) addOwnRooms(ctx context.Context, c *resp.Client, look *driver.Look) error {
+	memory, err := askMemory(ctx, c)
+	if err != nil {
+		return err
+	}
+	s.addRooms(memory, look)
+	if m, known := memory.Get(); known {
+		return s.addBufferRooms(ctx, c, &m, look)
+	}
+	return nil
+}
+
 // addRooms adds the memory and the disk.
 func (s *survey) addRooms(memory driver.Told[memoryInfo], look *driver.Look) {
 	const fillsServer = "the load fills the server or evicts keys"
-	if s.fileBytes > 0 {
-		s.addFileRoom(look, cmp.Or(memory.Remedy(), "run the bench on that machine, as the server's user"))
-	}
 	m, known := memory.OrDoubt(look, fillsServer)
 	if !known {
 		return
 	}
-	if s.first == nil {
-		s.first = &m
-	}
+	s.first, s.latest = cmp.Or(s.first, &m), &m
+	s.addDiskRoom(look)
 	load := s.load
 	load.PerConn = s.perConn()
 	if m.backlogGrows {
@@ -209,7 +211,11 @@ func (s *survey) addRooms(memory driver.Told[memoryInfo], look *driver.Look) {
 		look.Rooms = append(look.Rooms, load)
 	}
 	if toldLimit && limit == 0 && !isLocal {
-		look.DoubtUnless("the load fills the memory of the server's machine", freeUntold, "give the server a maxmemory")
+		f := s.footprint
+		if f.PerConn = load.PerConn; m.backlogGrows || m.replicas > 0 {
+			f = f.Plus(driver.Footprint{PerMessage: s.payload * rounding * float64(1+m.replicas)})
+		}
+		look.DoubtSpace("the load fills the memory of the server's machine", freeUntold, "give the server a maxmemory", f)
 	}
 }
 
@@ -225,18 +231,6 @@ func (s *survey) addMaxMemory(m *memoryInfo, limit int64, r driver.Room, look *d
 	}
 	r.WhenFull, r.Overflowed = driver.RefusesWrites, m.refused-s.first.refused // as a server does that finds no key to evict
 	look.Rooms = append(look.Rooms, r)
-}
-
-// addFileRoom adds the disk of the append-only file, which the server shrinks from time to time.
-func (s *survey) addFileRoom(look *driver.Look, remedy string) {
-	size, free, known := disk.Space(fmt.Sprintf("/proc/%d/cwd", s.server.Pid)) // the server changes to its dir
-	if !known {
-		look.DoubtUnless("the load fills the disk of the server's machine", freeUntold, remedy)
-		return
-	}
-	look.Rooms = append(look.Rooms, driver.Room{
-		Name: "the disk of the append-only file", Size: size, Free: free, Frees: true, PerMessage: s.fileBytes, Hint: "make room on that disk",
-	})
 }
 
 const moreMemoryHint, freeUntold = "give the server more memory", "Redis does not tell how much is free there"

@@ -23,13 +23,17 @@ func (pubSub) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (dr
 	payload := float64(t.Case.MessageBytes() + headerBytes)
 	return clients.SurveyEach(t, s, func(node *driver.Server) driver.Survey {
 		others := &otherSubscribers{trial: t, node: node, payload: payload, hint: "name a channel with --stream to which nobody else subscribes"}
-		others.harm = "the server cuts off other subscribers of " + node.Streams[0]
+		others.harm = "the server cuts off other subscribers of " + clients.InDoubts(node)
 		v := &survey{questioner: questioner{server: node, dial: dial}, payload: payload, sizeRatio: sizeRatio(&t.Case), more: others.addRoom}
+		if t.Case.LargestMessage() >= uncountedFrom(t) {
+			others.uncounted = &uncountedOutput{survey: v}
+		}
 		_ = v.asking(ctx, func(c *resp.Client) error { // after an error they stay unknown
 			v.learnConfig(ctx, c)
-			others.count = node.BeforeClients("subscribers", func() driver.Told[int64] { return others.askCount(ctx, c) })
-			others.find(ctx, c, v.config)
 			others.doubtNodes(ctx, c, 1+len(s.Spare))
+			others.count = node.BeforeClients("subscribers", func() driver.Told[int64] { return others.askCount(ctx, c, v) })
+			others.find(ctx, c, v.config)
+			others.expectNewcomers(ctx, c)
 			return nil
 		})
 		copies := int64(t.Case.Fanout)
@@ -41,6 +45,9 @@ func (pubSub) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (dr
 		}
 		v.load = driver.Room{PerMessage: payload * float64(max(1, copies)), Frees: true, Hint: moreMemoryHint}
 		v.buffered.PerMessage = v.load.PerMessage * rounding
+		v.footprint = driver.Footprint{
+			PerMessage: payload * rounding * float64(copies), Fixed: int64(t.Case.PubConns * t.Case.LargestMessage()), FreedByDelivery: others.count == nobody,
+		}
 		if others.count == nobody {
 			v.buffered.AtMost = mostBuffered(t, v.buffered.PerMessage)
 		}
@@ -59,23 +66,32 @@ func mostBuffered(t *driver.Trial, perMessage float64) int64 {
 	return int64(messages*perMessage) + bytesOfConns(c)
 }
 
-// otherSubscribers are those that a node had before the trial, and that get its load.
+// otherSubscribers are the subscribers of others on a node that get the load.
 type otherSubscribers struct {
 	trial      *driver.Trial
 	node       *driver.Server
 	payload    float64
 	harm, hint string
 
-	count     driver.Told[int64] // of one channel
+	count     driver.Told[int64] // of one channel, before the trial
 	lastID    driver.Told[int64] // of the clients that had subscribed to anything; later ones have higher ids
 	limit     driver.Told[bufferLimit]
 	elsewhere driver.Look // has a doubt if there may be more on nodes that the bench does not ask
+
+	// haveCome reports whether more have subscribed since. It is nil if nobody can get the load.
+	haveCome  func(context.Context, *resp.Client) (bool, error)
+	uncounted *uncountedOutput // nil if the server counts the whole load as output
 }
 
 var nobody = driver.Known[int64](0)
 
-// find learns who they may be, and their limit, unless o.count rules them out.
+// find learns their limit and, unless o.count rules them out, who they may be.
 func (o *otherSubscribers) find(ctx context.Context, c *resp.Client, conf driver.Told[config]) {
+	o.limit = driver.Unknown[bufferLimit]("CONFIG GET does not tell " + limitKey).Unless(conf.Remedy())
+	values, _ := conf.Get()
+	if limit, told := limitIn(values[limitKey], "pubsub"); told {
+		o.limit = driver.Known(limit)
+	}
 	if o.count == nobody {
 		return
 	}
@@ -90,28 +106,33 @@ func (o *otherSubscribers) find(ctx context.Context, c *resp.Client, conf driver
 	if o.lastID == nobody {
 		o.count = nobody
 	}
-	o.limit = driver.Unknown[bufferLimit]("CONFIG GET does not tell " + limitKey).Unless(conf.Remedy())
-	values, _ := conf.Get()
-	if limit, told := limitIn(values[limitKey], "pubsub"); told {
-		o.limit = driver.Known(limit)
-	}
 }
 
 // askCount sends a marker unless PUBSUB shows that nobody subscribes. No command lists patterns, but the reply to PUBLISH counts
-// those that match, and needs no further right. On a path, only the check of the path may send.
-func (o *otherSubscribers) askCount(ctx context.Context, c *resp.Client) driver.Told[int64] {
+// those that match, and needs no further right. On a path, only the check of the path may send. Nor does a run that v refuses.
+func (o *otherSubscribers) askCount(ctx context.Context, c *resp.Client, v *survey) driver.Told[int64] {
 	switch subscribed, err := o.maySubscribe(ctx, c); {
 	case err == nil && !subscribed:
 		return nobody
 	case o.trial.End != driver.BothEnds:
 		return driver.Unknown[int64]("Redis does not tell who subscribes to an end of the path")
 	}
+	var look driver.Look
+	_ = v.addOwnRooms(ctx, c, &look) // the marker meets the same error
+	if look.Add(o.elsewhere); o.node.Admit(look) != nil {
+		return driver.Unknown[int64]("the bench has not asked who subscribes")
+	}
+	return o.countBeyond(ctx, c, 0)
+}
+
+// countBeyond sends markers, and returns by how many a channel has more subscribers than expected.
+func (o *otherSubscribers) countBeyond(ctx context.Context, c *resp.Client, expected int64) driver.Told[int64] {
 	return clients.CountSubscribers(o.trial, o.node, '.', func(channel string) driver.Told[int64] {
 		n, err := c.Do(ctx, "PUBLISH", channel, string(clients.Marker(o.trial))).Int()
 		if err != nil {
 			return unanswered[int64]("PUBLISH", err).Unless("allow the user +publish and the channel")
 		}
-		return driver.Known(n)
+		return driver.Known(max(0, n-expected))
 	})
 }
 
@@ -162,9 +183,12 @@ func askBuffers(ctx context.Context, c *resp.Client, class string) (driver.Told[
 }
 
 // askFullest returns the most bytes that wait for one of them. CLIENT LIST names no channels, so any older subscriber counts.
-func (o *otherSubscribers) askFullest(ctx context.Context, c *resp.Client) (driver.Told[int64], error) {
+// Once more have come, so do all, because nothing tells those from the trial's own.
+func (o *otherSubscribers) askFullest(ctx context.Context, c *resp.Client, come bool) (driver.Told[int64], error) {
 	lastID, known := o.lastID.Get()
-	if !known {
+	if come {
+		lastID = anyClient
+	} else if !known {
 		return o.lastID, nil
 	}
 	listed, err := askBuffers(ctx, c, "pubsub")
@@ -172,33 +196,44 @@ func (o *otherSubscribers) askFullest(ctx context.Context, c *resp.Client) (driv
 	if !known {
 		return driver.Unknown[int64](listed.WhyUnknown()).Unless(listed.Remedy()), err
 	}
-	return driver.Known(buffers.fullestUpTo(lastID)), nil
+	return driver.Known(o.uncounted.addTo(buffers.fullestUpTo(lastID))), nil
 }
 
 // addRoom keeps below the soft limit too, because a subscriber that is stuck above it goes after the run.
 func (o *otherSubscribers) addRoom(ctx context.Context, c *resp.Client, look *driver.Look) error {
 	look.Add(o.elsewhere)
 	limit, told := o.limit.Get()
-	if o.count == nobody || told && limit.lowest() == 0 {
+	if o.haveCome == nil || told && limit.lowest() == 0 {
 		return nil
 	}
-	fullest, err := o.askFullest(ctx, c)
+	if !told {
+		limit, _ = parseLimit(o.trial.Set[setOutputBuffer]) // Promise has checked it
+	}
+	room := driver.Room{
+		Name: "the output buffer of another subscriber (" + limitKey + phrase.Either(told, ")", ", assumed)"), WhenFull: driver.CutsOffReaders,
+		Size: limit.lowest(), Free: limit.lowest(), PerMessage: o.payload * rounding, Hint: o.hint,
+	}
+	come, err := o.haveCome(ctx, c)
+	if err != nil {
+		return err
+	}
+	if o.count == nobody && !come {
+		o.uncounted.addTo(0)
+		if room.Vacant, room.Size = true, max(room.Size, int64(limit.hard)); room.Size > 0 { // only that limit strikes at once
+			look.Rooms = append(look.Rooms, room)
+		}
+		return nil
+	}
+	fullest, err := o.askFullest(ctx, c, come)
 	if err != nil {
 		return err
 	}
 	waiting, seen := fullest.OrDoubt(look, o.harm)
-	if !told {
-		limit, _ = parseLimit(o.trial.Set[setOutputBuffer]) // Promise has checked it
-	}
 	if seen && !told {
 		o.limit.OrDoubt(look, o.harm)
 	}
 	if _, exist := o.count.Get(); !exist && !seen || limit.lowest() == 0 {
 		return nil
-	}
-	room := driver.Room{
-		Name: "the output buffer of another subscriber (" + limitKey + phrase.Either(told, ")", ", assumed)"), WhenFull: driver.CutsOffReaders,
-		Size: limit.lowest(), Free: limit.lowest(), PerMessage: o.payload * rounding, Hint: o.hint,
 	}
 	if seen {
 		room.Free, room.Frees, room.Guessed = max(0, room.Size-waiting), true, true

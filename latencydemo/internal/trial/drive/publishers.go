@@ -208,7 +208,7 @@ func (s *publishers) Measure(ctx context.Context) (*role.Published, error) {
 	return s.run(ctx, stamped.PhaseMeasure, limit{
 		maxMessages: limits.MaxMessages,
 		minMessages: limits.MinMessages,
-		extra:       limits.Extra,
+		extra:       min(limits.Extra, s.room.spare()),
 		endAt:       noDeadline,
 		duration:    limits.Duration, // if not 0, overrides endAt
 	})

@@ -32,6 +32,14 @@ func (s *publishers) openRoomGate(ctx context.Context, t sut.Target, a *role.Acc
 	return err
 }
 
+// spare is harm.Guard.Spare. r may be nil.
+func (r *roomGate) spare() int64 {
+	if r == nil {
+		return unlimited
+	}
+	return r.Spare()
+}
+
 // close returns what only the publishers know, which is that they were held back.
 func (r *roomGate) close(ctx context.Context) finding.Findings {
 	if r == nil || r.ofRunner {

@@ -52,6 +52,7 @@ func (s *publishers) runUntilWarm(ctx context.Context) (*role.Published, error) 
 		_, most := workload.WarmupBounds(&s.plan.Case, s.plan.Sizes.Total)
 		bound.maxMessages = min(most, unlimited)
 	}
+	bound.maxMessages = min(bound.maxMessages, s.plan.ShortestWarmup()+s.room.spare())
 	return s.run(ctx, stamped.PhaseWarmup, bound)
 }
 

@@ -52,6 +52,9 @@ type Spec struct {
 	Remains remains.Server // that server, if what the trial creates there can outlast it
 	Remove  string         // for trial.Check: the ID of a run, whose remains are removed in place of the check
 
+	InSession bool // the trial is one of several, which follow a check of the server
+	Checking  bool // the plan is that of the first step of a check
+	OnlyCheck bool // no load follows the check
 	Rehearsal bool // the trial is a part of a check, which itself tells what the run may do to others
 
 	// The user's settings.

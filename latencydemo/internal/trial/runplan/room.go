@@ -1,6 +1,8 @@
 package runplan
 
 import (
+	"cmp"
+	"math"
 	"time"
 
 	"felix/internal/plan/deployment"
@@ -14,16 +16,55 @@ func (p *Plan) InUse() bool { return p.External != nil && !p.External.Started }
 
 // LeastLoad returns what the trial is sure to ask of its server.
 func (p *Plan) LeastLoad() harm.Load {
-	const markers = 8 // that the check of a slow server or path sends, before any allowance applies
 	c := &p.Case
-	atOnce := max(markers, int64(c.Batch))
+	atOnce := max(harm.Markers, int64(c.Batch))
 	if workload.Has(c, workload.PausedSubscribers) {
 		atOnce = max(atOnce, c.Backlog.Messages(c))
 	}
-	return harm.Load{
+	l := harm.Load{
 		Messages: p.leastWarmup() + p.leastMeasured(), AtOnce: atOnce, Conns: connsOf(c) + p.CrowdConns(),
 		Batch: int64(c.Batch), Fanout: c.Fanout, Unconfirmed: c.Acks == workload.AcksNone && p.Led() == nil,
+
+		MostMessages: p.mostMessages(), Skew: float64(c.LargestMessage()) / float64(c.MessageBytes()),
+		Beside: p.Sizes.Turn.Of, Repeated: p.InSession && !p.Rehearsal,
 	}
+	meantToKeepUp := !c.Overload && !c.LeavesUnread() && len(c.Stall) == 0 && !workload.Has(c, workload.NoDeliveries)
+	if meantToKeepUp && c.Load == workload.LoadOpen {
+		l.PerSecond = int64(math.Ceil(c.PeakRate()))
+	}
+	if p.OnlyCheck {
+		l.OfCheck = int64(max(c.Streams, c.ReplyStreams()) * c.Batch)
+	}
+	return l
+}
+
+// mostMessages returns how many messages the trial asks for. A guard may cut an automatic warm-up down to ShortestWarmup.
+func (p *Plan) mostMessages() int64 {
+	const countable = 1 << 60
+	c, limits := &p.Case, p.PublisherLimits()
+	inTime := func(d time.Duration) float64 {
+		if c.Load != workload.LoadOpen || d == 0 {
+			return countable
+		}
+		return c.PeakRate() * d.Seconds()
+	}
+	warmup, measured := float64(p.ShortestWarmup()), float64(cmp.Or(limits.MaxMessages, countable))
+	if p.Sizes.WarmupTime > 0 {
+		warmup = inTime(p.Sizes.WarmupTime)
+	}
+	if limits.OpenEnded() { // a kind of run that has a length of its own, or none
+		limits.Duration = p.LongestLoad()
+	}
+	measured = min(measured, max(inTime(limits.Duration), float64(limits.MinMessages)))
+	return int64(min(warmup+measured, countable))
+}
+
+// ShortestWarmup returns the messages of a warm-up whose length is not a time.
+func (p *Plan) ShortestWarmup() int64 {
+	if p.Sizes.Warmup >= 0 {
+		return p.Sizes.Warmup
+	}
+	return int64(p.Case.AllPublishers() * len(p.Case.StreamsOf(0)) * p.Case.Batch) // one batch on every path
 }
 
 // LeastStored returns the messages that the trial is sure to leave to a store.

@@ -3,13 +3,29 @@ package clients
 import (
 	"cmp"
 	"context"
+	"strconv"
 	"time"
 
+	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
 )
 
 // TrialPrefix begins the names of what the clients of one trial create on a server.
 func TrialPrefix(s *driver.Server) string { return "latencydemo-" + s.TrialID + "-" }
+
+// OwnNames returns a name for each stream that no other trial has, and that nobody can have subscribed to but with a wildcard.
+func OwnNames(s *driver.Server) []string {
+	names := make([]string, len(s.Streams))
+	for i := range names {
+		names[i] = TrialPrefix(s) + strconv.Itoa(i)
+	}
+	return names
+}
+
+// InDoubts names the first stream. A name of the trial's own would make the same doubt read differently in each trial of a session.
+func InDoubts(s *driver.Server) string {
+	return phrase.Either(s.StreamsNamed, s.Streams[0], "the load")
+}
 
 // answerGrace is how long an interrupted trial waits for the answer to a request that creates or deletes something.
 const answerGrace = 3 * time.Second

@@ -47,7 +47,7 @@ func (e *eachNode) Look(ctx context.Context) (all driver.Look, _ error) {
 		switch {
 		case n.err == nil:
 			n.answered = true
-			all.Add(driver.Look{Doubts: n.seen.Doubts, Remedies: n.seen.Remedies})
+			all.Add(n.seen.WithoutRooms())
 			for _, room := range n.seen.Rooms {
 				if i > 0 { // the other end of a path may know the first node alone, and must find the same names
 					room.Name += " at " + n.addr
@@ -88,14 +88,8 @@ func (e *eachNode) Close() {
 // CountSubscribers returns how many subscribers of others a subject of the trial has, for the first one that has any. probe
 // sends the Marker to a subject, and returns how many have got it. separator is that of the trial's Spread.
 func CountSubscribers(t *driver.Trial, s *driver.Server, separator byte, probe func(subject string) driver.Told[int64]) driver.Told[int64] {
-	const mostProbes = 16 // each takes a round trip
-	perStream := max(1, t.Case.Subjects)
-	subjects := len(s.Streams) * perStream
-	for i := range min(subjects, mostProbes) {
-		subject := s.Streams[i/perStream]
-		if t.Case.Subjects > 0 {
-			subject += string(separator) + strconv.Itoa(i%perStream)
-		}
+	subjects, all := FirstSubjects(t, s, separator)
+	for _, subject := range subjects {
 		count := probe(subject)
 		if n, known := count.Get(); n > 0 && s.BesideTrials {
 			return driver.Unknown[int64]("the trials that run beside this one subscribe too").Unless(WayOut(t))
@@ -103,10 +97,42 @@ func CountSubscribers(t *driver.Trial, s *driver.Server, separator byte, probe f
 			return count
 		}
 	}
-	if subjects > mostProbes && s.StreamsNamed { // only a wildcard matches a name of the bench, and then also the first
+	if !all && s.StreamsNamed { // only a wildcard matches a name of the bench, and then also the first
 		return driver.Unknown[int64]("the run has too many topics to ask about each").Unless(WayOut(t))
 	}
 	return driver.Known[int64](0)
+}
+
+// FirstSubjects returns as many subjects of the trial as a survey can ask about one by one, and whether those are all.
+func FirstSubjects(t *driver.Trial, s *driver.Server, separator byte) (subjects []string, all bool) {
+	const most = 16 // each takes a round trip
+	perStream := max(1, t.Case.Subjects)
+	for i := range min(len(s.Streams)*perStream, most) {
+		subject := s.Streams[i/perStream]
+		if t.Case.Subjects > 0 {
+			subject += string(separator) + strconv.Itoa(i%perStream)
+		}
+		subjects = append(subjects, subject)
+	}
+	return subjects, len(subjects) == len(s.Streams)*perStream
+}
+
+// Sibling returns a subject that the trial does not use, and that every wildcard matches which stands for the last word of the first
+// stream's name. A message to it shows the subscribers of such wildcards even while the trial's own are there.
+func Sibling(t *driver.Trial, s *driver.Server, separator byte) string {
+	subjects, _ := FirstSubjects(t, &driver.Server{Streams: []string{s.Streams[0] + "-probe"}}, separator)
+	return subjects[0]
+}
+
+// Newcomers returns the look at a server that tells whether somebody else has subscribed during the run, but not whether they keep
+// up. buffer is that of such a subscriber.
+func Newcomers(buffer driver.Room, come bool) (look driver.Look) {
+	if buffer.Vacant = true; come {
+		buffer.Overflowed = 1
+		look.Doubt("the load harms somebody who has subscribed during the run", "the server does not tell whether they keep up")
+	}
+	look.Rooms = []driver.Room{buffer}
+	return look
 }
 
 // DoubtExpiry adds a doubt if messages expire so soon that a run can keep their readers busy for that long. place is as "queue orders",

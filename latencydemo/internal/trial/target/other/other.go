@@ -57,6 +57,7 @@ func New(p *runplan.Plan) (sut.Target, error) {
 	}
 	o := &otherSystem{plan: p, system: found, trial: driver.Trial{Case: *c, Seed: p.Sizes.Seed, UsersServer: p.UsersServer, End: p.End}}
 	o.trial.NearKeys, o.trial.Longest, o.trial.Away = p.NearKeys, p.LongestLoad(), p.LongestAbsence()
+	o.trial.FollowsCheck = p.Rehearsal || p.InSession && !p.Checking
 	if p.Form != nil {
 		o.trial.Sample = p.Form.Wrap(measure.Marker(0))
 	}
@@ -363,7 +364,7 @@ func (s *runningServer) prepare(ctx context.Context) (err error) {
 	if s.trial.InUse = s.plan.InUse(); !s.trial.InUse {
 		s.target.Objects.Exempt()
 	} else {
-		s.target.Admitting = s.admit
+		s.target.Admitting = admitting(s.plan.AllowUnchecked)
 	}
 	if preparer, ok := s.system.(driver.Preparer); ok {
 		var streams []string

@@ -3,6 +3,7 @@ package other
 import (
 	"context"
 	"net/url"
+	"slices"
 
 	"felix/internal/machine/serverset"
 	"felix/internal/plan/workload"
@@ -23,10 +24,13 @@ func (s *runningServer) inUse() *role.InUse {
 	return inUse
 }
 
-// admit is driver.Server.Admitting. What the user accepts here, the survey then names or settles.
-func (s *runningServer) admit(look driver.Look) error {
-	_, err := harm.DoubtsIn(look, "").Admit(s.plan.AllowUnchecked)
-	return err
+// admitting returns driver.Server.Admitting. What the user accepts here, the survey then names or settles.
+func admitting(accepted bool) func(driver.Look) error {
+	return func(look driver.Look) error {
+		ofSpace := func(d harm.Doubt) bool { _, has := look.Footprints[d.Text]; return has }
+		_, err := slices.DeleteFunc(harm.DoubtsIn(look, ""), ofSpace).Admit(accepted)
+		return err
+	}
 }
 
 // Sites makes o a sut.Inhabited.
@@ -90,7 +94,7 @@ func (o *otherSystem) surveyedServer(a *role.Access) (*driver.Server, error) {
 	s.Spare = o.otherNodes(a)
 	logins := new(driver.Logins) // not those of the load, which goes on if only one client more is refused
 	for _, node := range append([]*driver.Server{s}, s.Spare...) {
-		node.Logins = logins
+		node.Logins, node.Admitting = logins, admitting(inUse.AllowUnchecked)
 		node.Share, node.Baseline = o.shareOf(a, node.Addr), &inUse.Baseline
 		node.BesideTrials = o.plan.Sizes.Turn.Of > 1 && node.StreamsNamed
 		if node != s && a.Prepared.Set.Local {

@@ -18,13 +18,16 @@ import (
 	"felix/latencydemo/systems/nats/internal/survey"
 )
 
-// Prepare changes to subjects of the trial's own if a JetStream stream of the user would store the default ones, or a consumer
-// delivers to them.
+// Prepare changes to subjects of the trial's own on a server in use, if the user has named none and may use them. It also does if a
+// JetStream stream of the user would store the default ones, or a consumer delivers to them.
 func (Driver) Prepare(
 	ctx context.Context, t *driver.Trial, s *driver.Server,
 ) ([]string, func(context.Context) error, error) {
 	if err := natsserver.CheckSubjects(s.Streams); err != nil {
 		return nil, nil, err
+	}
+	if own := natsserver.OwnNames(len(s.Streams)); t.InUse && !s.StreamsNamed && survey.MayUse(ctx, t, s, own[0]) {
+		return own, nil, nil
 	}
 	stream, _, err := storingStream(ctx, t, s)
 	if err != nil {

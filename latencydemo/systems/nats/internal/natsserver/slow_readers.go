@@ -88,7 +88,7 @@ func (w *slowReaders) attribute(ctx context.Context, added int64, listed []conne
 		}
 		r := w.readers[c.ID]
 		if r == nil {
-			r = &slowReader{name: c.describe(), checked: c.Name == clientName}
+			r = &slowReader{name: c.describe(), checked: c.Name == ClientName}
 			w.readers[c.ID] = r
 		}
 		if !r.checked {

@@ -12,8 +12,8 @@ import (
 	"felix/latencydemo/systems/internal/socket"
 )
 
-// clientName tells our clients from others on the server's pages.
-const clientName = "latencydemo"
+// ClientName tells our clients from others on the server's pages.
+const ClientName = "latencydemo"
 
 // connectOptions is the argument of CONNECT. It does not ask for headers, so the server sends every message as a MSG.
 type connectOptions struct {
@@ -58,7 +58,7 @@ func connectArgument(s *driver.Server, nonce string) ([]byte, error) {
 	var login nats.Options
 	err := setLogin(&login, s)
 	options := connectOptions{
-		TLS: s.TLS != nil, Name: clientName, Lang: "go", Protocol: takesLaterInfo,
+		TLS: s.TLS != nil, Name: ClientName, Lang: "go", Protocol: takesLaterInfo,
 		User: login.User, Password: login.Password, Token: login.Token, Nkey: login.Nkey,
 	}
 	if err == nil && login.UserJWT != nil {

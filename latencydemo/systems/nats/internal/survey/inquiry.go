@@ -56,7 +56,11 @@ func (q *inquiry) noteDenial(err error) {
 
 // with calls ask, which publishes to a subject of the API, until that is denied or the time of a request is up.
 func (q *inquiry) with(ctx context.Context, call string, ask func(ctx context.Context, subject string) error) error {
-	subject := jetstream.DefaultAPIPrefix + call
+	return q.withSubject(ctx, jetstream.DefaultAPIPrefix+call, ask)
+}
+
+// withSubject is with for any subject.
+func (q *inquiry) withSubject(ctx context.Context, subject string, ask func(ctx context.Context, subject string) error) error {
 	q.mu.Lock()
 	r, known := q.rights[subject]
 	if !known {
@@ -78,6 +82,7 @@ type question struct {
 	Offset         int    `json:"offset,omitempty"`
 	Subject        string `json:"subject,omitempty"`
 	SubjectsFilter string `json:"subjects_filter,omitempty"`
+	FilterSubject  string `json:"filter_subject,omitempty"`
 	Seq            uint64 `json:"seq,omitempty"`
 	NextBySubject  string `json:"next_by_subj,omitempty"`
 

@@ -76,22 +76,33 @@ func (v *survey) pollStores(ctx context.Context) (rooms []driver.Room, err error
 			rooms = append(rooms, v.diskHeadroom(page, streams)...)
 		}
 		if account != nil { // or else the doubt above covers all
-			v.doubtStore(storage, ofServer, len(ofAccount) > 0)
+			v.doubtStore(streams, ofServer, len(ofAccount) > 0)
 		}
 	}
 	return rooms, nil
 }
 
 // doubtStore states the widest doubt about a store. A lone server reserves the limit of an account in its own.
-func (v *survey) doubtStore(storage jetstream.StorageType, ofServer driver.Told[usage], accountHasLimit bool) {
+func (v *survey) doubtStore(streams []*loadedStream, ofServer driver.Told[usage], accountHasLimit bool) {
+	storage := streams[0].first.Config.Storage
 	switch name := storeName(storage); {
 	case v.clustered():
 		v.always.Doubt("the load fills the "+name+" store of a node", "a cluster does not tell those of its nodes")
 	case ofServer.WhyUnknown() != "" && !accountHasLimit:
 		ofServer.OrDoubt(&v.always, "the load fills the server's "+name+" store")
 	case storage == jetstream.FileStorage && !v.seesDisk():
-		v.always.DoubtUnless("the load fills the server's disk within the limit of its store", "NATS does not tell how much is free there",
-			"run the bench on the server's machine and as its user, or measure a stream with storage=memory")
+		v.always.DoubtSpace("the load fills the server's disk within the limit of its store", "NATS does not tell how much is free there",
+			"run the bench on the server's machine and as its user, or measure a stream with storage=memory", v.footprint(streams))
+	}
+}
+
+// footprint counts a message on the disk, in the cache of its file, and in the buffer of each subscriber.
+func (v *survey) footprint(streams []*loadedStream) driver.Footprint {
+	const copies, ofConnection, ofStream = 2, 64 << 10, 256 << 10
+	c, stored := &v.trial.Case, storeHeadroom("", usage{}, streams, replicasOf)
+	return driver.Footprint{
+		PerMessage: copies*stored.PerMessage + float64(c.Fanout*(c.MessageBytes()+frameBytes)),
+		PerConn:    ofConnection, Fixed: int64(len(streams)) * ofStream, Lasting: stored.Lasting,
 	}
 }
 

@@ -33,6 +33,9 @@ type survey struct {
 	always   driver.Look    // the doubts that hold for the whole run, and the streams whose limits the server does not tell
 	unlisted error          // why there may be further copies, or nil
 	filled   clients.Filled // of the stores
+
+	// subscribed reports whether somebody else subscribes now. It is nil unless nobody did at first, and the server can be asked again.
+	subscribed func(context.Context) (bool, error)
 }
 
 // OfJetStream surveys the streams of a load on JetStream.
@@ -46,7 +49,11 @@ func OfJetStream(ctx context.Context, t *driver.Trial, s *driver.Server) (driver
 			return v, err
 		}
 	}
-	return v, v.asking(ctx, v.findOwners)
+	if err := v.asking(ctx, v.findOwners); err != nil {
+		return v, err
+	}
+	v.findSubscribers(ctx)
+	return v, nil
 }
 
 // OfCore surveys a load on core NATS. If Prepare could ask, only a subject which the user has named leads into a stream.
@@ -73,7 +80,7 @@ func OfCore(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Surv
 		v.always.DoubtUnless("a stream stores "+s.Streams[0]+" and overflows, a consumer delivers to it, or a slow subscriber is cut off",
 			phrase.Either(denied(err), "the user may not ask JetStream", "JetStream does not answer"), remedyFor(err))
 	} else {
-		v.otherSubscribers(briefly).OrDoubt(&v.always, "a slow subscriber of "+s.Streams[0]+" is cut off")
+		v.findSubscribers(briefly)
 	}
 	if len(v.streams) == 0 {
 		v.Close()
@@ -310,7 +317,9 @@ func (v *survey) loaded(info *jetstream.StreamInfo) *loadedStream {
 
 func (v *survey) Look(ctx context.Context) (poll driver.Look, err error) {
 	if len(v.streams) == 0 {
-		return v.always, nil
+		poll.Add(v.always)
+		err = v.lookForNewcomers(ctx, &poll)
+		return poll, err
 	}
 	err = v.asking(ctx, func(ctx context.Context) error {
 		if poll.Rooms, err = v.pollStores(ctx); err != nil {
@@ -330,5 +339,6 @@ func (v *survey) Look(ctx context.Context) (poll driver.Look, err error) {
 	for _, l := range v.streams {
 		poll.Add(l.seen)
 	}
-	return poll, nil
+	err = v.lookForNewcomers(ctx, &poll)
+	return poll, err
 }

@@ -69,6 +69,7 @@ type Subscription struct {
 	watch       contextWatch  // interrupts a direct read when the context of Next is done
 
 	wakeups transport.WakeupMeter // counts wake-ups of the goroutine that reads the event stream
+	drops   atomic.Uint64
 
 	mu       sync.Mutex // guards the positions, stats, replay and the contents of queue
 	position Position   // how far Next has come

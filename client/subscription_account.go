@@ -93,8 +93,13 @@ func (s *Subscription) takeNotice(n wire.EventNotice) (withoutOffset uint64) {
 	return withoutOffset
 }
 
+// Drops returns how many messages the client has dropped, or the broker says it has, even if Next has not come to them yet. For a
+// broker of plain version 1, every hole in the offsets counts. It may be called at any time.
+func (s *Subscription) Drops() uint64 { return s.drops.Load() }
+
 func (s *Subscription) logDrop(at checkpoint, messages uint64) {
 	if messages > 0 {
+		s.drops.Add(messages)
 		s.client.losses.add(loss{text: "messages dropped", stream: s.scope, checkpoint: at}, messages)
 	}
 }

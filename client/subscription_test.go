@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/quic-go/quic-go"
 
 	"felix/internal/felix/transport"
@@ -356,4 +357,41 @@ func TestEventStreamResetBeforeItsHello(t *testing.T) {
 		}
 		c.Close(within(t, time.Second))
 	})
+}
+
+func TestDropsAreOnlyThoseThatTheBrokerTellsOf(t *testing.T) {
+	type counts struct{ Missed, Drops uint64 }
+	for name, tt := range map[string]struct {
+		life   string // "" for a broker without notices
+		notice *wire.EventNotice
+		want   counts
+	}{
+		"a silent hole":       {"life", nil, counts{4, 0}},
+		"a hole told in part": {"life", &wire.EventNotice{Offset: 5, DroppedWriter: 1}, counts{4, 1}},
+		"every checkpoint":    {"life", &wire.EventNotice{Offset: 5, DroppedIngress: 2, DroppedQueue: 3, DroppedWriter: 1}, counts{6, 6}},
+		"plain version 1":     {"", nil, counts{4, 4}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, time.Millisecond, func(t *testing.T, n *network) {
+				defer n.fake(t, &fakeBroker{stream: func(f *fakeStream) {
+					f.subscribe()
+					s := f.open(0)
+					f.send(wire.Subscribed{Life: tt.life})
+					s.Write(events(0, "first"))
+					if tt.notice != nil {
+						s.Write(wire.AppendMessage(nil, *tt.notice))
+					}
+					s.Write(events(5, "last"))
+					f.wait(nil)
+				}}, transport.Config{})()
+				ctx, c := within(t, time.Minute), n.dial(t, n.config())
+				defer c.Close(ctx)
+				sub := must(c.Subscribe(ctx, demo, SubscribeOptions{}))
+				missed := must(sub.Next(ctx)).Missed + must(sub.Next(ctx)).Missed
+				if diff := cmp.Diff(tt.want, counts{missed, sub.Drops()}); diff != "" {
+					t.Errorf("(-want +got):\n%s", diff)
+				}
+			})
+		})
+	}
 }

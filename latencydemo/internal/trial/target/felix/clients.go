@@ -225,11 +225,13 @@ func (f felixSubscription) Run(ctx context.Context, deliver func([][]byte)) erro
 	}
 }
 
+// Dropped leaves out a hole in the offsets of which the broker has not told, so that it shows as a loss without a cause.
 func (f felixSubscription) Dropped() uint64 {
-	if f.missed != nil {
-		return f.missed.Load()
+	told, tells := any(f.Subscription).(interface{ Drops() uint64 }) // the bench is also built with older clients
+	if f.missed == nil || !tells {
+		return f.Stats().DroppedMsgs
 	}
-	return f.Stats().DroppedMsgs
+	return min(f.missed.Load(), told.Drops())
 }
 
 func (f felixSubscription) Counts() role.SubscriptionCounts {

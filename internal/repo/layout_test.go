@@ -202,7 +202,7 @@ var sourceRules = []struct {
 		why:      "wire is pure encoding: no sockets, clocks or goroutines",
 	},
 	{
-		packages: []string{"internal/plan/workload", "internal/plan/levels", "internal/plan/runsize", "internal/plan/casekey", "internal/plan/crowded"},
+		packages: []string{"internal/plan/advice", "internal/plan/workload", "internal/plan/levels", "internal/plan/runsize", "internal/plan/casekey", "internal/plan/crowded"},
 		imports:  []string{"net", "os/exec", "log/slog"},
 		noGo:     true,
 		why:      "cases are data and arithmetic",

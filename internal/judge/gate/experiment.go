@@ -44,6 +44,9 @@ type Experiment struct {
 	// one step of its arm's search: it has a rate of its own, its Pair is its round, and no round is discarded. The result of
 	// each search is in Arm.Capacity. Without ByCapacity, Spec.Limits are to be judged at the load of the case.
 	ByCapacity bool `json:"by_capacity,omitempty"`
+	// Set is given if a KindRank ranks the settings of one server. It has each FACTOR=LEVEL,LEVEL of --set, without secrets, and each
+	// arm is one combination of levels.
+	Set []string `json:"set,omitempty"`
 	// ArmFactors names the workload parameters in which the arms differ on purpose, such as "batch".
 	ArmFactors []string `json:"arm_factors"`
 	// Canary is a deliberate slowdown of head that tests the gate: 0.2 for 20 %, or 0 for none.

@@ -24,6 +24,8 @@ type Ranking struct {
 	Metric runrecord.Metric `json:"metric"`
 	// Objective is the limit that each server keeps up to its capacity, in a ranking by capacity.
 	Objective string `json:"objective,omitempty"`
+	// Set is that of gate.Experiment. If there is one, each of Servers is a combination of its levels.
+	Set []string `json:"set,omitempty"`
 	// Rounds counts those that every server with a rank has run, without the warm-up. It is 0 in a ranking by capacity.
 	Rounds  int      `json:"rounds"`
 	Servers []Server `json:"servers"` // the best first
@@ -65,6 +67,8 @@ type Server struct {
 	Tail   Figure `json:"tail"`
 	CPU    Figure `json:"cpu"`
 	Memory Figure `json:"memory"`
+	// Rate is that of the publishers, if they wait for each message and Main is a time.
+	Rate *Figure `json:"rate,omitempty"`
 
 	Ratio compare.Cell `json:"-"` // of Main to that of the first server, as in their Pair
 
@@ -134,7 +138,7 @@ func (s Standing) MarshalText() ([]byte, error) { return []byte(s.String()), nil
 
 // Of ranks the arms of x by the rules in x.Spec. records are those of the session so far, with the warm-up.
 func Of(x *gate.Experiment, records []*runrecord.Record) *Ranking {
-	r := &Ranking{Servers: make([]Server, len(x.Arms))}
+	r := &Ranking{Set: x.Set, Servers: make([]Server, len(x.Arms))}
 	records = x.Counted(records)
 	for i := range x.Arms {
 		r.Servers[i] = newServer(&x.Arms[i], records)
@@ -163,6 +167,9 @@ func Of(x *gate.Experiment, records []*runrecord.Record) *Ranking {
 	r.pursue(x.Within)
 	return r
 }
+
+// OfLevels reports whether the ranking is about the settings of one server.
+func (r *Ranking) OfLevels() bool { return len(r.Set) > 0 }
 
 func newServer(arm *gate.Arm, records []*runrecord.Record) Server {
 	s := Server{Name: arm.Name, Arm: arm, Ratio: compare.Unknown(compare.Pairs)}

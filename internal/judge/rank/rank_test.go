@@ -182,8 +182,8 @@ func TestRanks(t *testing.T) {
 		{"unequal", 8, []server{
 			at("nats", 100, withUsage, promising(workload.SystemNATS, runrecord.AckNone, false)),
 			at("redis", 150, withUsage, promising(workload.SystemRedis, runrecord.AckReceived, false)),
-			at("staging", 1171, promising(workload.SystemMQTT, runrecord.AckReceived, false)),
-			at("kafka", 2060, withUsage, promising(workload.SystemRedis, runrecord.AckStored, true)),
+			at("staging", 1171, promising(workload.SystemRedis, runrecord.AckReceived, false)),
+			at("kafka", 2060, withUsage, promising(workload.SystemMQTT, runrecord.AckStored, true)),
 		}, "1 nats, 2 redis, 3 staging, 4 kafka", 0, []string{
 			"UNEQUAL", "none for nats; received for redis and staging; stored for kafka. --acks none", "--system-set tls=off",
 			"25.0 none stored, TLS", // one row

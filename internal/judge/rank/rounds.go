@@ -8,6 +8,7 @@ import (
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
+	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 )
@@ -27,6 +28,9 @@ func (r *Ranking) byRounds() error {
 		}
 		s.Main = figureOf(r.Metric, s.counted)
 		s.addFigures(tailOf(&r.Case))
+		if r.Case.Load == workload.LoadClosed && !r.Metric.HigherIsBetter() && !r.Case.RunKind().OfCrowd {
+			s.Rate = new(figureOf(runrecord.PublishedMsgsPerSec, s.counted))
+		}
 		s.addFindings(slices.Concat(where(s.trials, pairing.IsValid), s.faulty))
 		if s.Faults = s.spoilt(s.faulty); s.Faults == nil {
 			s.Reason = s.Arm.Dropped

@@ -93,6 +93,14 @@ func SettingFactor(name string) (section *Section, key string) {
 	return nil, ""
 }
 
+// KeyOfFactor returns the name of a factor without its section or VariablePrefix.
+func KeyOfFactor(name string) string {
+	if section, key := SettingFactor(name); section != nil {
+		return key
+	}
+	return strings.TrimPrefix(name, VariablePrefix)
+}
+
 // SettingValue validates the value of one setting and returns its canonical spelling, so that 1MiB
 // and 1024KiB compare equal. If the key is unknown, the error suggests the nearest one.
 func SettingValue(section, key, text string) (string, error) {

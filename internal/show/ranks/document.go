@@ -2,6 +2,7 @@
 package ranks
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,6 +20,9 @@ import (
 
 // Headline says who is first, and by what.
 func Headline(r *rank.Ranking) string {
+	if r.OfLevels() { // a weaker guarantee is then the price of a gain, and no flaw of the comparison
+		return cmp.Or(bestLevels(r), winner(r))
+	}
 	return winner(r) + phrase.Either(len(r.Unequal) > 0, runrecord.UnequalSuffix, "")
 }
 
@@ -36,11 +40,11 @@ func winner(r *rank.Ranking) string {
 	}
 	switch {
 	case len(first) == 0:
-		return "No server can be ranked"
+		return "No " + noun(r) + " can be ranked"
 	case r.Servers[0].Provisional:
-		return "Too few trials to name the best server " + by
+		return "Too few trials to name the best " + noun(r) + " " + by
 	case roundsNeeded(r.PairsWithin(1)) > 0:
-		return "Too few rounds to name the best server " + by
+		return "Too few rounds to name the best " + noun(r) + " " + by
 	case len(r.Ranked()) == 1:
 		return "Only " + first[0] + " can be ranked " + by
 	case len(first) == 1:

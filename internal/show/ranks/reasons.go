@@ -16,7 +16,11 @@ import (
 
 // Reasons returns what a reader must know before the table.
 func Reasons(r *rank.Ranking) []string {
-	return slices.Concat(lastPlaces(r), unequalPromises(r), r.Conditions, amounts(r), doubts(r))
+	promises := unequalPromises
+	if r.OfLevels() {
+		promises = promisesOfLevels
+	}
+	return slices.Concat(lastPlaces(r), promises(r), r.Conditions, amounts(r), doubts(r))
 }
 
 var lastPlaceWords = map[rank.Standing]string{
@@ -104,7 +108,6 @@ func doubts(r *rank.Ranking) (sentences []string) {
 func unequalPromises(r *rank.Ranking) []string {
 	servers := slices.DeleteFunc(slices.Clone(r.Servers), func(s rank.Server) bool { return s.Promise == nil })
 	return phrase.Each(r.Unequal, func(u rank.Inequality) string {
-		groups := phrase.Each(u.Groups, func(g rank.Group) string { return g.Value + " for " + phrase.List(g.Servers) })
 		var remedy string
 		switch u.Aspect {
 		case rank.Acks:
@@ -112,15 +115,25 @@ func unequalPromises(r *rank.Ranking) []string {
 		case rank.TLS:
 			remedy = equalTLS(servers)
 		}
-		return "unequal " + u.Aspect + ": " + strings.Join(groups, "; ") + phrase.Either(remedy == "", "", ". "+remedy)
+		return "unequal " + u.Aspect + ": " + groupsText(u) + phrase.Either(remedy == "", "", ". "+remedy)
 	})
+}
+
+// groupsText returns "none for a; stored for b and c".
+func groupsText(u rank.Inequality) string {
+	return strings.Join(phrase.Each(u.Groups, func(g rank.Group) string { return g.Value + " for " + phrase.List(g.Servers) }), "; ")
 }
 
 // equalAcks knows that JetStream cannot do without acks, but can keep its messages in memory.
 func equalAcks(servers []rank.Server) string {
 	jetStreams := rank.NamesOf(servers, func(s *rank.Server) bool { return s.System == workload.SystemJetStream })
 	unlike := rank.NamesOf(servers, func(s *rank.Server) bool { return s.Promise.Ack != runrecord.AckReceived })
+	// Without acks, the servers would go on doing unequal work.
+	bySetting := slices.ContainsFunc(servers, func(a rank.Server) bool {
+		return slices.ContainsFunc(servers, func(b rank.Server) bool { return a.System == b.System && a.Promise.Ack != b.Promise.Ack })
+	})
 	switch {
+	case len(jetStreams) == 0 && bySetting:
 	case len(jetStreams) == 0:
 		return "--acks none makes them equal"
 	case !slices.ContainsFunc(unlike, func(name string) bool { return !slices.Contains(jetStreams, name) }):

@@ -44,6 +44,9 @@ func columns(r *rank.Ranking) []filled {
 	if trialsDiffer(r) {
 		addKnown(column(r, "n", func(s *rank.Server) string { return strconv.Itoa(s.Main.N) }))
 	}
+	if len(r.Servers) > 0 && r.Servers[0].Rate != nil {
+		addKnown(figureColumn(r, "", func(s *rank.Server) rank.Figure { return *s.Rate }, false))
+	}
 	if len(r.Servers) > 0 {
 		addKnown(figureColumn(r, r.Case.Label(r.Servers[0].Tail.Metric), func(s *rank.Server) rank.Figure { return s.Tail }, false))
 	}
@@ -161,7 +164,7 @@ func table(r *rank.Ranking) doc.Table {
 		width = max(width, len(RankText(&r.Servers[i])))
 	}
 	key := func(place, name string) string { return fmt.Sprintf("%-*s %s", width, place, name) }
-	t := doc.Table{Columns: []doc.Column{{Heading: key("#", "server")}}}
+	t := doc.Table{Columns: []doc.Column{{Heading: key("#", noun(r))}}}
 	for i := range r.Servers {
 		t.Rows = append(t.Rows, []string{key(RankText(&r.Servers[i]), r.Servers[i].Name)})
 	}

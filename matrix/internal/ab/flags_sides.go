@@ -34,6 +34,12 @@ type ArmFlags struct {
 	repeats *settle.Side // if set, it takes the place of all but name
 }
 
+// With returns f with one more key=value, which the named flag has given.
+func (f ArmFlags) With(flag, setting string) ArmFlags {
+	f.settings, f.settingsFlag = append(slices.Clone(f.settings), setting), flag
+	return f
+}
+
 // flagsOfArms returns the flags of each arm: base and head, or the three or more arms given by --arm.
 func (o *Options) flagsOfArms() ([]ArmFlags, error) {
 	if len(o.arms) > 0 {

@@ -33,6 +33,18 @@ func (o *Options) FirstCaseFlag() string {
 	return ""
 }
 
+// CheckSetOnce rejects a flag of the case that one of sets, each FACTOR=LEVELS, would override. from names their flags.
+func (o *Options) CheckSetOnce(sets []string, from string) error {
+	for _, flag := range GivenFlags(o.Flags) {
+		for _, l := range caseflags.LevelsOf(flag) {
+			if slices.ContainsFunc(sets, func(set string) bool { return strings.HasPrefix(set, l.Factor+"=") }) {
+				return cli.Usagef("leave --"+flag.Name+" out", "--%s: %s sets %s too", flag.Name, from, l.Factor)
+			}
+		}
+	}
+	return nil
+}
+
 // ReadCase completes the flags of the case from the workload file.
 func (o *Options) ReadCase(search omb.Search) (err error) {
 	o.Reading, err = caseflags.ReadWorkload(o.Flags, search)

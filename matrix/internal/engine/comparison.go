@@ -32,6 +32,7 @@ type Comparison struct {
 
 	// Only in a ranking.
 	ByCapacity bool
+	Set        []string
 	Refused    Arms     // were dropped before the first trial, and are not among Arms
 	Order      []string // the names of Arms and Refused, in the order of the arguments
 }

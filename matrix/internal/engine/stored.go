@@ -21,7 +21,7 @@ import (
 func (c *Comparison) describe(dir string) *gate.Experiment {
 	stored := &gate.Experiment{
 		Kind: c.Kind, ArmFactors: c.Arms.ArmFactors(), Canary: c.Canary, Bench: c.Bench, BenchInBase: c.BenchInBase,
-		Range: c.Range, Settles: c.Settles, RepeatArgs: c.RepeatArgs, ByCapacity: c.ByCapacity,
+		Range: c.Range, Settles: c.Settles, RepeatArgs: c.RepeatArgs, ByCapacity: c.ByCapacity, Set: c.Set,
 		Gate: c.Gate, Spec: c.Spec, Within: c.Within, Seed: c.Seed,
 		Unequal: c.Unequal, Unjudged: c.Unjudged, Behind: c.Behind, Uncommitted: c.Uncommitted, Fitted: c.Fitted, RefusedScouts: c.RefusedScouts,
 		Plan: &gate.Plan{
@@ -33,7 +33,9 @@ func (c *Comparison) describe(dir string) *gate.Experiment {
 		stored.Arms = append(stored.Arms, storedArm(dir, a))
 	}
 	for _, a := range c.Refused {
-		stored.Arms = append(stored.Arms, gate.Arm{Name: a.Name, From: a.Source.String(), Target: new(cmd.StoredTarget(a.Target)), Dropped: a.Dropped})
+		stored.Arms = append(stored.Arms, gate.Arm{
+			Name: a.Name, From: a.Source.String(), Set: a.allSettings(), Target: new(cmd.StoredTarget(a.Target)), Dropped: a.Dropped,
+		})
 	}
 	slices.SortStableFunc(stored.Arms, func(a, b gate.Arm) int { return slices.Index(c.Order, a.Name) - slices.Index(c.Order, b.Name) })
 	return stored
@@ -44,7 +46,7 @@ func Load(s *store.Session, x *gate.Experiment) (Comparison, error) {
 	unnotedPairs := x.Kind == gate.KindAA && x.Plan.Pairs != x.Spec.MaxPairs // an older matrix has not noted --pairs
 	c := Comparison{
 		Kind: cmp.Or(x.Kind, gate.KindAB), Canary: x.Canary, Bench: x.Bench, BenchInBase: x.BenchInBase,
-		Range: x.Range, Settles: x.Settles, RepeatArgs: x.RepeatArgs, ByCapacity: x.ByCapacity,
+		Range: x.Range, Settles: x.Settles, RepeatArgs: x.RepeatArgs, ByCapacity: x.ByCapacity, Set: x.Set,
 		Gate: x.Gate, Why: x.Plan.Why, Spec: x.Spec,
 		Unequal: x.Unequal, Unjudged: x.Unjudged, Behind: x.Behind, Uncommitted: x.Uncommitted, Fitted: x.Fitted, RefusedScouts: x.RefusedScouts,
 		Schedule: Schedule{
@@ -59,7 +61,9 @@ func Load(s *store.Session, x *gate.Experiment) (Comparison, error) {
 	for i, stored := range x.Arms {
 		if stored.Dropped != "" && stored.Grid == nil {
 			named := session.Arm{Name: stored.Name, Target: optional.OrZero(stored.Target)}
-			c.Refused = append(c.Refused, &Arm{Arm: named, Source: builds.Source{SavedDescription: stored.From}, Dropped: stored.Dropped})
+			a := &Arm{Arm: named, Source: builds.Source{SavedDescription: stored.From}, Dropped: stored.Dropped}
+			a.restoreSettings(stored.Set)
+			c.Refused = append(c.Refused, a)
 			continue
 		}
 		a, err := restoreArm(s.Dir, &stored, x.Bench)

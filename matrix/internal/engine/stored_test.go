@@ -62,7 +62,7 @@ func TestAComparisonLoadsAsItWasSaved(t *testing.T) {
 		},
 		{
 			Kind: gate.KindRank, Arms: Arms{arm("a", running), arm("c", running)}, ByCapacity: true, Order: []string{"a", "b", "c"},
-			Refused: Arms{{Arm: session.Arm{Name: "b"}, Dropped: "down"}},
+			Refused: Arms{{Arm: session.Arm{Name: "b"}, Settings: []string{"acks=none"}, Dropped: "down"}}, Set: []string{"acks=none,all"},
 		},
 	} {
 		saved.Gate, saved.Why, saved.Spec = "gate.yml", "a test", rules

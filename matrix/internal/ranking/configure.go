@@ -12,6 +12,7 @@ import (
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/deployment"
 	"felix/internal/plan/grid"
+	"felix/internal/plan/workload"
 	"felix/internal/small/phrase"
 	"felix/internal/small/secret"
 	"felix/matrix/internal/cmd"
@@ -24,13 +25,24 @@ func (o *options) restore(c *cmd.Console) (*engine.Draft, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := cmp.Or(o.checkOneServerFlags(len(d.Set) > 0), o.restoreLevels(d)); err != nil {
+		return nil, err
+	}
+	if len(d.Set) > 0 && len(o.servers) == 1 { // it serves all levels
+		server := o.servers[0]
+		o.servers = nil
+		for _, a := range d.Arms {
+			server.Name = a.Name
+			o.servers = append(o.servers, server)
+		}
+	}
 	for _, server := range o.servers {
 		if !slices.Contains(d.Order, server.Name) {
 			return nil, cli.Usagef("repeat only a server with a secret, with its label, as "+d.Arms[0].Name+"=URL",
 				"--resume: the session has no server %s", server.Name)
 		}
 	}
-	return d, o.RestoreSecrets(d, secretArgs(d.Arms), o.servers, func(a *engine.Arm, side string) deployment.Target {
+	return d, o.RestoreSecrets(d, secretArgs(d), o.servers, func(a *engine.Arm, side string) deployment.Target {
 		if side == "" && a.Target.String() == "" { // the bench starts it
 			return o.StartedTarget("")
 		}
@@ -54,6 +66,9 @@ func (o *options) configure(c *cmd.Console) (*engine.Draft, error) {
 	}
 	d.Gate, d.GridName, d.Why = gate.KindRank, gate.KindRank, "Which of these servers is best for this workload."
 	d.Bench, d.ByCapacity, d.AllowUnequal, d.CoolAlone = gate.BenchOwn, o.byCapacity, true, !o.Flags.Changed("cooldown")
+	if d.Set = phrase.Each(o.settings, setting.stored); len(d.Set) > 0 {
+		d.Why = "Which of these settings is best for this workload."
+	}
 	const saturate = true // a flood is valid only with backpressure, and all servers need the same load
 	gridOf := func(a *engine.Arm) (*grid.Grid, error) { return o.ShortCase(a, saturate, d.Spec.Limits) }
 	if o.byCapacity { // a search sizes each trial by its rate
@@ -70,16 +85,29 @@ func (o *options) configure(c *cmd.Console) (*engine.Draft, error) {
 			d.Arms = append(d.Arms, a)
 		}
 	}
+	if len(d.Set) > 0 {
+		all := slices.Concat(d.Arms, d.Refused)
+		slices.SortFunc(all, func(a, b *engine.Arm) int { return slices.Index(d.Order, a.Name) - slices.Index(d.Order, b.Name) })
+		all.LabelVariables() // in the order of the levels, which numbers the labels
+		if err := checkLevelsDiffer(d.Arms); err != nil {
+			return nil, err
+		}
+	}
 	return d, cmp.Or(checkAnyLeft(d, cmd.CaseHint), d.SetPairs(engine.WantedPairs{Fixed: o.Pairs}, len(d.Arms)))
 }
 
-// secretArgs returns what --resume needs again, with its secrets masked. It gives an address as an argument.
-func secretArgs(servers engine.Arms) (args []string) {
-	for _, a := range servers {
+// secretArgs returns what --resume needs again, with its secrets masked. It gives the address of one among several servers as an argument.
+func secretArgs(d *engine.Draft) (args []string) {
+	for _, set := range d.Set {
+		if strings.HasPrefix(set, workload.VariablePrefix) && secret.IsMasked(set) {
+			args = append(args, "--set", set)
+		}
+	}
+	for _, a := range d.Arms {
 		for flag := range slices.Chunk(cmd.MaskedFlags(a.Target), 2) {
 			switch {
 			case a.Dropped != "":
-			case flag[0] == "--broker":
+			case flag[0] == "--broker" && len(d.Set) == 0:
 				args = append(args, a.Name+"="+flag[1])
 			case !slices.Contains(args, flag[0]):
 				args = append(args, flag...)

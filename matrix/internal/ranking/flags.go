@@ -27,15 +27,19 @@ import (
 type options struct {
 	ab.Options
 	servers    []ab.ArmFlags
+	set        []string // the values of --set
+	settings   []setting
 	limits     absolute.Limits
 	byCapacity bool // see gate.Experiment.ByCapacity
 }
 
-const helpIntro = `matrix rank measures 2 to 12 servers in turn with one workload, and ranks them.
+const helpIntro = `matrix rank measures 2 to 12 servers or settings in turn with one workload, and ranks them.
 
   matrix rank nats redis mqtt                         three systems, which it starts
   matrix rank nats://HOST new=staging.yml kafka --payload 1KiB --fanout 3 --rate 1000
   matrix rank nats://A nats://B --limit 'p99 < 5ms'   by the highest rate that keeps the limit
+  matrix rank jetstream --set system.prefetch=1,10,100    the levels of a setting
+  matrix rank --system NAME --serve 'COMMAND "$X"' --set env.X=a,b
   matrix rank --resume DIR
 
 A server is a URL, a target file, or the name of a system to start. NAME= before it labels it.
@@ -49,17 +53,18 @@ exit codes: 0 ranked; 1 a server has failed, or too few trials; 2 usage; 3 beyon
 
 // Help returns the help of matrix rank. It lists the rare flags only if all is set.
 func Help(all bool) string {
-	const common = "payload batch rate fanout publishers workload duration limit trials within budget token tls-ca session resume dry-run"
+	const common = "set payload batch rate fanout publishers workload duration limit trials within budget token tls-ca session resume dry-run"
 	return helpIntro + cmd.FlagHelp(newFlags(&options{}), all, common) + helpFooter
 }
 
-// oneServerFlags describe a single server, so a ranking refuses them.
+// oneServerFlags describe a single server, so a ranking takes them only with --set.
 var oneServerFlags = []string{"broker", "sub-broker", "broker-admin", "broker-pprof", "serve", "build", "serve-dir"}
 
 // newFlags returns the flags of matrix rank. Most are those of matrix ab.
 func newFlags(o *options) *pflag.FlagSet {
 	ofAB := o.SharedFlags()
 	f := o.NewFlagSet(gate.KindRank)
+	f.StringArrayVar(&o.set, "set", nil, "rank the levels of a setting or env.NAME, as `KEY=A,B`; repeatable")
 	f.Var(&o.limits, "limit", "as 'p99 < 5ms': who keeps it; without a load: rank by capacity")
 	f.IntVar(&o.Pairs, "trials", 0, "trials of each server (default: until the ranks are clear)")
 	f.Var(&o.Within, "within", "go on until each ratio to the best is known this closely, as 2%")
@@ -70,9 +75,7 @@ func newFlags(o *options) *pflag.FlagSet {
 	f.BoolVarP(&o.Verbose, "verbose", "v", false, "print all details of the ranking")
 	borrowed := strings.Fields("system label bin timeout seed session session-file results no-report no-wait dry-run")
 	for _, name := range append(borrowed, deployment.FlagNames()...) {
-		flag := ofAB.Lookup(name)
-		flag.Hidden = slices.Contains(oneServerFlags, name) // only there to say why it has no meaning
-		f.AddFlag(flag)
+		f.AddFlag(ofAB.Lookup(name))
 	}
 	o.DefineCaseFlags(f)
 	return f
@@ -84,31 +87,45 @@ func parse(args []string) (*options, error) {
 	if err := o.Parse(newFlags(o), args); err != nil {
 		return nil, err
 	}
-	for _, name := range oneServerFlags {
-		if o.Flags.Changed(name) {
-			return nil, cli.Usagef("give each server as an argument: a URL, or a target file, which may have the key "+name,
-				"--%s describes one server, but a ranking has several", name)
-		}
-	}
-	if err := o.readServers(); err != nil {
+	if err := cmp.Or(o.readServers(), o.readSettings()); err != nil {
 		return nil, err
 	}
 	if o.Resume != "" {
 		o.TakeCommands()
-		allowed := slices.Concat(ab.ResumeFlags, deployment.FlagNames())
+		allowed := slices.Concat(ab.ResumeFlags, deployment.FlagNames(), []string{"set"})
 		if name := cmd.FirstDisallowedFlag(o.Flags, allowed); name != "" {
 			return nil, cmd.KeepsSettings(name)
 		}
 		return o, nil
 	}
-	if n := len(o.servers); n < minServers || n > maxServers {
-		return nil, cli.Usagef("write it as matrix rank nats://HOST redis://HOST; latencydemo measures a single server",
+	if err := cmp.Or(o.checkOneServerFlags(len(o.set) > 0), o.checkLoginFlags()); err != nil {
+		return nil, err
+	}
+	if len(o.set) > 0 {
+		if err := o.combineLevels(); err != nil {
+			return nil, err
+		}
+	} else if n := len(o.servers); n < minServers || n > maxServers {
+		return nil, cli.Usagef("write it as matrix rank nats://HOST redis://HOST, or rank the settings of one server with --set",
 			"want %d to %d servers, not %s", minServers, maxServers, phrase.Count(n, "argument"))
 	}
-	if err := cmp.Or(o.checkLoginFlags(), o.ReadCase(omb.SearchByTrials)); err != nil {
+	if err := o.ReadCase(omb.SearchByTrials); err != nil {
 		return nil, err
 	}
 	return o, o.chooseMeasure()
+}
+
+// checkOneServerFlags rejects oneServerFlags, unless the ranking is one of levels and they are all that describes its server.
+func (o *options) checkOneServerFlags(ofLevels bool) error {
+	switch i := slices.IndexFunc(oneServerFlags, o.Flags.Changed); {
+	case i < 0 || ofLevels && len(o.servers) == 0:
+		return nil
+	case ofLevels:
+		return cli.Usagef("leave the argument out, and name the system with --system", "--%s and an argument both describe the server", oneServerFlags[i])
+	default:
+		return cli.Usagef("give each server as an argument: a URL, or a target file, which may have the key "+oneServerFlags[i],
+			"--%s describes one server, but a ranking without --set has several", oneServerFlags[i])
+	}
 }
 
 // loadFlags choose the load of a case, which leaves no rate to search.

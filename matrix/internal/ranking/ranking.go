@@ -1,5 +1,5 @@
-// Package ranking implements matrix rank. Each server is an arm, and a pair, here called a round, has one trial of each. A server
-// that fails is dropped, and the others go on.
+// Package ranking implements matrix rank. Each server, or each level of --set, is an arm, and a pair, here called a round, has one
+// trial of each. A server that fails is dropped, and the others go on.
 package ranking
 
 import (
@@ -38,7 +38,7 @@ func Command(c *cmd.Console, args []string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	r := &ranking{x: engine.New(c, d, secretArgs(d.Arms)), opts: o}
+	r := &ranking{x: engine.New(c, d, secretArgs(d)), opts: o}
 	r.completePlan()
 	if !r.x.Experiment.Resumed {
 		if err := r.checkNewRanking(); err != nil {

@@ -64,6 +64,34 @@ func TestLabels(t *testing.T) {
 	}
 }
 
+func TestLevelsOfSet(t *testing.T) {
+	for args, want := range map[string]string{
+		"--set env.FSYNC=always,no --system alpha --serve x": "FSYNC=always FSYNC=no",
+		"alpha://h --set system.a=1,2 --set acks=none,all":   "a=1,acks=none a=1,acks=all a=2,acks=none a=2,acks=all",
+		"--set broker.a=1,2 --set client.a=3":                "broker.a=1 broker.a=2",
+		"--set env.PW=hunter2,no,Hunter3 --set env.X=Secret": "PW=***1 PW=no PW=***2",
+		"--set system.a=../x,.._X":                           "a=.._x a=.._X#2",
+		"--set payload=1,2":                                  "error: --set payload: a ranking runs one load",
+		"--set duration=1s,2s":                               "error: --set duration: a ranking runs one load",
+		"--set env.A=1,2 --set rate=5":                       "error: --set rate: a ranking takes only settings",
+		"--set system=alpha,beta":                            "error: --set system: a system is no setting",
+		"--set env.A=1":                                      "error: --set: want a factor with several levels",
+		"--set env.A":                                        "error: --set: want FACTOR=",
+		"--set env.A=1,,2":                                   "error: --set env.A: a level is empty",
+		"--set env.A=1,1":                                    "error: --set env.A: a level is empty or given twice",
+		"--set env.A=1,2 --set env.A=3":                      "error: --set: env.A is set twice",
+		"--set system.a=1,2 --system-set a=3":                "error: --system-set: --set sets system.a too",
+		"--set env.A=1,2,3,4 --set env.B=1,2,3,4":            "error: --set: want at most 12 combinations of levels, not 16",
+		"alpha beta --set env.A=1,2":                         "error: --set ranks the levels of one server",
+		"alpha --serve x --set env.A=1,2":                    "error: --serve and an argument both describe the server",
+	} {
+		labels, _, err := labelsOf(strings.Fields(args))
+		if got := strings.Join(labels, " "); err == nil && got != want || err != nil && !strings.HasPrefix("error: "+err.Error(), want) {
+			t.Errorf("%s: %q, %v; want %s", args, got, err, want)
+		}
+	}
+}
+
 // Whatever the arguments, labels are distinct and fit for file names, and a password is in neither them nor the stored command.
 func TestLabelsOfAnyArguments(t *testing.T) {
 	const password = "hunter2x"

@@ -157,6 +157,9 @@ func labelsOfAddress(address string) []string {
 
 // checkLoginFlags rejects the flags of a target that would apply to no server.
 func (o *options) checkLoginFlags() error {
+	if len(o.servers) == 0 { // they describe the server of --set
+		return nil
+	}
 	hasURL := slices.ContainsFunc(o.servers, func(s ab.ArmFlags) bool { return ab.IsAddress(s.Target) })
 	if o.Flags.Changed("target") && !hasURL {
 		return cli.Usagef("give the file as an argument", "--target holds what the URLs of a ranking share, but it has none")

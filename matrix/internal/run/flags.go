@@ -185,7 +185,7 @@ func parseRun(args []string) (*runOptions, error) {
 	if err := cmp.Or(o.checkLaunch(), o.findConfig(), o.ReadCase(omb.SearchByRamp)); err != nil {
 		return nil, err
 	}
-	return o, o.checkSetOnce()
+	return o, o.CheckSetOnce(o.allSet(), "--set or --launch")
 }
 
 // describesCase reports whether a flag describes the case. With the name of a session, --fault only repeats a command.
@@ -212,19 +212,6 @@ func (o *runOptions) allSet() []string {
 		return o.set
 	}
 	return append(slices.Clone(o.set), "topology="+workload.TopologyCluster.String())
-}
-
-// checkSetOnce rejects a flag of the case that would be overridden in every case.
-func (o *runOptions) checkSetOnce() error {
-	for _, flag := range cmd.GivenFlags(o.Flags) {
-		for _, l := range caseflags.LevelsOf(flag) {
-			setsIt := func(set string) bool { return strings.HasPrefix(set, l.Factor+"=") }
-			if slices.ContainsFunc(o.allSet(), setsIt) {
-				return cli.Usagef("leave --"+flag.Name+" out", "--%s: --set or --launch sets %s too", flag.Name, l.Factor)
-			}
-		}
-	}
-	return nil
 }
 
 // checkValues rejects an unknown order, and numbers and durations that are too small.

@@ -87,7 +87,7 @@ func hasFreshServer(c *bycase.MeasuredCase) bool {
 // each delivery can double in a trial that gets half as far.
 func (m *Matched) equallyLong() bool {
 	lengths := slices.Concat(lengthsOf(m.Base), lengthsOf(m.Head))
-	return stat.Quantile(lengths, 100) <= (1+compare.SessionSDOfCount)*stat.Quantile(lengths, 0)
+	return stat.Percentile(lengths, 100) <= (1+compare.SessionSDOfCount)*stat.Percentile(lengths, 0)
 }
 
 func lengthsOf(c *bycase.MeasuredCase) (lengths []float64) {

@@ -110,7 +110,7 @@ func (r *Report) caveat() string {
 			speeds = append(speeds, p.faster)
 		}
 	}
-	if spread := stat.Quantile(speeds, 100) / stat.Quantile(speeds, 0); !math.IsNaN(spread) {
+	if spread := stat.Percentile(speeds, 100) / stat.Percentile(speeds, 0); !math.IsNaN(spread) {
 		notes = append(notes, fmt.Sprintf("The machine's speed differed by up to %s %% between sessions. %d of %d series follow it, and are "+
 			"judged at equal speed.", phrase.Percent(spread-1), r.count(func(s *Series) bool { return s.effect.Corrects() }), len(r.Series)))
 	}

@@ -214,7 +214,7 @@ func (c *MeasuredCase) Figure(m runrecord.Metric) Figure {
 	values := blocks.Medians(ofTrials)
 	// With too few values, the interval is their full range, and its Coverage shows that.
 	median, interval := stat.MedianOfTrials(values)
-	worstPercentile := 100.0
+	worstPercentile := 100
 	if m.HigherIsBetter() {
 		worstPercentile = 0
 	}
@@ -227,7 +227,7 @@ func (c *MeasuredCase) Figure(m runrecord.Metric) Figure {
 		Low:      interval.Low,
 		High:     interval.High,
 		Coverage: interval.Coverage,
-		Worst:    stat.Quantile(ofTrials, worstPercentile),
+		Worst:    stat.Percentile(ofTrials, worstPercentile),
 		Spread:   stat.Spread(ofTrials),
 	}
 }

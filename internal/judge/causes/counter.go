@@ -68,7 +68,7 @@ func newCounter(f field, calm iter.Seq[*store.Sample]) counter {
 	if c.known = len(rates) > 0; c.known {
 		c.mean /= float64(len(rates))
 		c.usual = stat.Median(rates)
-		c.noise = stat.Quantile(rates, 90) - c.usual
+		c.noise = stat.Percentile(rates, 90) - c.usual
 	}
 	return c
 }

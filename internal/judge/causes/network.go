@@ -104,7 +104,7 @@ func (t *Signals) steady() bool {
 	for i := 1; i < len(t.Intervals)-1; i++ {
 		rates = append(rates, ratio(t.Intervals[i].Delivered, t.Intervals[i].AtNs-t.Intervals[i-1].AtNs))
 	}
-	return len(rates) >= leastIntervals && stat.Quantile(rates, 0.8) < widestSpread*stat.Quantile(rates, 0.2)
+	return len(rates) >= leastIntervals && stat.Percentile(rates, 80) < widestSpread*stat.Percentile(rates, 20)
 }
 
 func (t *Signals) delayAdvice() string {

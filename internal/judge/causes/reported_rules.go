@@ -120,7 +120,7 @@ func newReportedCounter(o *Observed, f figure) reportedCounter {
 		}
 		if len(all) >= fewest {
 			c.usual[node] = stat.Median(all)
-			c.noise[node] = c.usual[node] - stat.Quantile(all, 25)
+			c.noise[node] = c.usual[node] - stat.Percentile(all, 25)
 		}
 	}
 	return c

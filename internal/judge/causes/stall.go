@@ -97,7 +97,7 @@ func NewUsual(r *runrecord.Record, o *Observed, endNs int64, stalled func(Span) 
 		idle = append(idle, float64(optional.OrZero(s.ServerIdleNs)))
 	}
 	if len(idle) > 0 {
-		u.idleNs = int64(stat.Quantile(idle, 90))
+		u.idleNs = int64(stat.Percentile(idle, 90))
 	}
 	return u
 }

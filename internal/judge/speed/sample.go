@@ -91,7 +91,7 @@ func (s Sample) Speed() Reading {
 // Range returns the speed of the fastest trial divided by that of the slowest, or NaN if it is unknown.
 func (s Sample) Range() float64 {
 	logs := logsOn(s.Speed().scale, s.Readings)
-	return math.Exp(stat.Quantile(logs, 100) - stat.Quantile(logs, 0))
+	return math.Exp(stat.Percentile(logs, 100) - stat.Percentile(logs, 0))
 }
 
 // points returns the logarithms of the values over those of the speeds.
@@ -111,6 +111,6 @@ func HardlyOverlap(a, b []Reading) bool {
 	const negligible = 0.02
 	on := Typical(a).scale
 	ofA, ofB := logsOn(on, a), logsOn(on, b)
-	lowA, highA, lowB, highB := stat.Quantile(ofA, 25), stat.Quantile(ofA, 75), stat.Quantile(ofB, 25), stat.Quantile(ofB, 75)
+	lowA, highA, lowB, highB := stat.Percentile(ofA, 25), stat.Percentile(ofA, 75), stat.Percentile(ofB, 25), stat.Percentile(ofB, 75)
 	return max(lowA-highB, lowB-highA) > max(highA-lowA, highB-lowB, negligible)
 }

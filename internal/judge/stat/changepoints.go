@@ -102,7 +102,7 @@ func withoutSpikes(xs []float64) []float64 {
 	for i := range gaps {
 		gaps[i] = math.Abs(xs[i+1] - xs[i])
 	}
-	reach := 2 * Quantile(gaps, 75)
+	reach := 2 * Percentile(gaps, 75)
 	calm := make([]float64, len(xs))
 	for i, x := range xs {
 		first := min(max(i-window/2, 0), len(xs)-window)

@@ -123,7 +123,7 @@ func CountBelow(rates []float64, limit float64) int {
 // SlowLimit returns the rate below which SlowModes counts a rate as slow. It is NaN if there are no
 // rates.
 func SlowLimit(rates []float64) float64 {
-	fastRate := Quantile(finite(rates), fastPercentile)
+	fastRate := Percentile(finite(rates), fastPercentile)
 	return fastRate / SlowFactor
 }
 

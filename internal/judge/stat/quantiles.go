@@ -7,19 +7,19 @@ import (
 )
 
 // Median returns the middle value, or the mean of the two middle values. It is NaN if xs is empty.
-func Median(xs []float64) float64 { return Quantile(xs, 50) }
+func Median(xs []float64) float64 { return Percentile(xs, 50) }
 
 // UpperMedian returns the middle value, or the higher of the two middle values. Unlike Median it is always one of xs, as an MTU or a
 // count must be. xs must not be empty.
 func UpperMedian[T cmp.Ordered](xs []T) T { return slices.Sorted(slices.Values(xs))[len(xs)/2] }
 
-// Quantile returns the p-th percentile of xs, with p from 0 to 100. It interpolates linearly
-// between values, as R and NumPy do by default. The result is NaN if xs is empty or p is out of
-// range.
+// Percentile returns the p-th percentile of xs. p is a whole number from 0 to 100, so that a share
+// such as 0.8 does not compile. It interpolates linearly between values, as R and NumPy do by
+// default. The result is NaN if xs is empty or p is out of range.
 //
 // Source: definition 7 of Hyndman and Fan, Sample Quantiles in Statistical Packages, The American
 // Statistician 50 (1996).
-func Quantile(xs []float64, p float64) float64 { return quantileSorted(sorted(xs), p) }
+func Percentile(xs []float64, p int) float64 { return quantileSorted(sorted(xs), p) }
 
 // Spread returns the 90th percentile divided by the 10th, which is 1 when all values are equal. It
 // is NaN with fewer than two values, and if the 10th percentile is 0 or negative.
@@ -35,13 +35,12 @@ func Spread(xs []float64) float64 {
 // medianSorted is Median for values that are in ascending order and contain no NaN.
 func medianSorted(values []float64) float64 { return quantileSorted(values, 50) }
 
-// quantileSorted is Quantile for values that are in ascending order and contain no NaN.
-func quantileSorted(values []float64, percent float64) float64 {
-	inRange := percent >= 0 && percent <= 100 // false for NaN
-	if len(values) == 0 || !inRange {
+// quantileSorted is Percentile for values that are in ascending order and contain no NaN.
+func quantileSorted(values []float64, percent int) float64 {
+	if len(values) == 0 || percent < 0 || percent > 100 {
 		return math.NaN()
 	}
-	position := percent / 100 * float64(len(values)-1)
+	position := float64(percent) / 100 * float64(len(values)-1)
 	i := int(position)
 	fraction := position - float64(i)
 	if fraction <= 0 {

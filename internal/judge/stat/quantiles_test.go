@@ -43,15 +43,18 @@ func TestMedian(t *testing.T) {
 	}
 }
 
-// TestQuantile compares with R's quantile(c(1,2,4,7,11), p, type=7), which is also NumPy's default.
-func TestQuantile(t *testing.T) {
+// TestPercentile compares with R's quantile(c(1,2,4,7,11), p, type=7), which is also NumPy's default.
+func TestPercentile(t *testing.T) {
 	xs := []float64{11, 1, 7, 2, 4}
-	for _, tt := range []struct{ p, want float64 }{
-		{0, 1}, {10, 1.4}, {25, 2}, {50, 4}, {62.5, 5.5}, {75, 7}, {90, 9.4}, {100, 11},
-		{-1, nan}, {101, nan}, {nan, nan},
+	for _, tt := range []struct {
+		p    int
+		want float64
+	}{
+		{0, 1}, {10, 1.4}, {25, 2}, {50, 4}, {60, 5.2}, {75, 7}, {90, 9.4}, {100, 11},
+		{-1, nan}, {101, nan},
 	} {
-		if got := stat.Quantile(xs, tt.p); !same(got, tt.want, 1e-12) {
-			t.Errorf("Quantile(%v, %v) = %v, want %v", xs, tt.p, got, tt.want)
+		if got := stat.Percentile(xs, tt.p); !same(got, tt.want, 1e-12) {
+			t.Errorf("Percentile(%v, %v) = %v, want %v", xs, tt.p, got, tt.want)
 		}
 	}
 	if !slices.Equal(xs, []float64{11, 1, 7, 2, 4}) {

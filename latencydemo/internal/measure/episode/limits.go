@@ -28,7 +28,7 @@ type usual struct {
 
 func usualOf(highest []float64) usual {
 	median := stat.Median(highest)
-	return usual{typical: int64(median), spread: int64(median - stat.Quantile(highest, 25))}
+	return usual{typical: int64(median), spread: int64(median - stat.Percentile(highest, 25))}
 }
 
 // limit returns the value above which one is far from the usual, by least or more.

@@ -16,6 +16,9 @@ func sharedNoise(load noise.Noise, records []*runrecord.Record, ownNs int64, all
 	trial := noise.Trial{HelperNs: ownNs}
 	var cpus []int
 	for _, r := range records {
+		if server := optional.OrZero(r.Activity).Server; server != nil {
+			trial.WrittenBytes += min(noise.WrittenBy(server.WrittenBytes, r.Promise.Stores()), load.Disk.WrittenBytes)
+		}
 		for _, p := range programsOf(r) {
 			p.RunNs = min(p.RunNs, trial.HelperNs)
 			trial.Programs, trial.HelperNs = append(trial.Programs, p), trial.HelperNs-p.RunNs

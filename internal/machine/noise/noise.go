@@ -26,7 +26,7 @@ import (
 type Noise struct {
 	Grade *Grade `json:"grade"`
 	// OthersCPU is the share used by everything except the trial. It excludes interrupts and ksoftirqd, because the
-	// trial's own packets cause most of them. It is a lower bound if the kernel's interrupt
+	// trial's own packets cause most of them, and the kernel's work for the files of its server. It is a lower bound if the kernel's interrupt
 	// accounting is unknown.
 	OthersCPU *float64 `json:"others_cpu"`
 	Steal     *float64 `json:"steal"` // share that the hypervisor took
@@ -42,6 +42,7 @@ type Noise struct {
 	// ProcessesNs is the exact CPU time of all processes. It is nil if that is unknown, or if ByCPU is exact itself.
 	ProcessesNs *int64         `json:"processes_ns,omitempty"`
 	Topology    sched.Topology `json:"topology,omitempty"`
+	Disk        DiskWork       `json:"disk,omitzero"`
 
 	Unavailable string `json:"unavailable,omitempty"`
 }
@@ -93,6 +94,8 @@ type Sampler struct {
 	softirq                      SoftirqThreads
 	softirqAtStart, softirqAtEnd map[int]int64
 
+	diskAtStart, diskAtEnd diskReading
+
 	loadPeak  float64
 	loadKnown bool
 
@@ -117,6 +120,7 @@ func startNoise(root fs.FS) *Sampler {
 	s.softirq = FindSoftirqThreads(root, len(machine.ByCPU))
 	irqSeparate, known := procfs.IRQAccounting(root)
 	s.irqInProcessTime = known && !irqSeparate
+	s.diskAtStart = readDisk(root)
 	if _, exact := RunTimesFile(root); !exact {
 		if s.processesAtStart = readProcessTimes(root, s.softirq); len(s.processesAtStart) > 0 {
 			s.processesAtStart.read(root, os.Getpid()) // again, because reading thousands of files is no noise
@@ -174,6 +178,7 @@ func (s *Sampler) Freeze() {
 		s.processesAtEnd = readProcessTimes(s.root, s.softirq)
 		maps.Copy(s.processesAtEnd, self)
 	}
+	s.diskAtEnd = readDisk(s.root)
 	if s.err == nil { // do not overwrite an error from the start
 		s.atEnd = atEnd
 		s.err = err
@@ -184,7 +189,7 @@ func (s *Sampler) Freeze() {
 // subtract them with Noise.During.
 func (s *Sampler) Stop() Noise {
 	s.Freeze()
-	n := Noise{Topology: s.topology}
+	n := Noise{Topology: s.topology, Disk: s.diskAtEnd.since(s.diskAtStart)}
 	if len(s.processesAtEnd) > 0 {
 		n.ProcessesNs = new(s.processesAtEnd.nsSince(s.processesAtStart))
 	}

@@ -11,6 +11,8 @@ type Trial struct {
 	Programs []Program     // the server and the clients
 	HelperNs int64         // CPU time of the rest of the bench, on any CPU
 	AwakeNs  map[int]int64 // that of the loops that keep CPUs awake, by CPU
+
+	WrittenBytes int64 // by the server, to files; see WrittenBy
 }
 
 // Program is a server, or a process of the clients.
@@ -42,6 +44,7 @@ func (n Noise) During(t Trial) Noise {
 		return n
 	}
 	t.Programs = n.placed(t.Programs)
+	t.HelperNs += n.Disk.NsFor(t.WrittenBytes)
 	cpus := n.cpusOf(t.Programs)
 	whole := n.timeOf(cpus)
 	if whole.CapacityNs == 0 {

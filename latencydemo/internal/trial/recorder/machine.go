@@ -142,7 +142,7 @@ func (j *job) machineRecord(h cluster.Host, process string) (runrecord.Machine, 
 	if j.Machines.OnlyRankOn(h) { // the process IDs of two ranks may be equal
 		seen = optional.OrZero(result.Watch).Activity
 	}
-	n := otherPrograms(result.Noise, j.processesOn(h), &seen)
+	n := j.otherPrograms(result.Noise, j.processesOn(h), &seen)
 	if j.ReachedMeasuring() {
 		m.UDP, m.Noise, m.Throttling = udpRecord(result.UDP), noiseRecord(n, seen.Busiest), (*runrecord.Throttling)(result.Throttling)
 	}

@@ -3,6 +3,8 @@ package recorder
 import (
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/machine/host"
 	"felix/internal/machine/meters"
 	"felix/internal/machine/noise"
@@ -74,5 +76,23 @@ func TestNodesAndProxiesAreNoNoise(t *testing.T) {
 		if got := *x.noise().OthersCPU; got != 0.1 {
 			t.Errorf("%s: other programs used %v, want 0.1", name, got)
 		}
+	}
+}
+
+// Of 2 s, the server used 0.5 s, the kernel 0.3 s for its syncs, and another program 0.1 s.
+func TestSyncsOfTheServerAreNoNoise(t *testing.T) {
+	const written = 8 << 30
+	x := &job{Plan: &runplan.Plan{}}
+	x.Machine.Noise = noise.Noise{Steal: new(0.0), BusyNs: 0.9e9, CapacityNs: 2e9, Disk: noise.DiskWork{ThreadsNs: 0.3e9, WrittenBytes: written}}
+	x.MeasureStart, x.Activity.WrittenBytes = 1, new(int64(written))
+	x.Processes = []role.ProcessResult{{Name: "broker", Usage: host.Usage{UserNs: new(int64(0.5e9)), SystemNs: new(int64)}}}
+	x.Readings = []meters.Reading{
+		{Sample: serverstats.Sample{End: 0.5e9, Ns: 0.5e9}, OthersCPUNs: 0.15e9},
+		{Sample: serverstats.Sample{End: 1e9, Ns: 0.5e9}, OthersCPUNs: 0.25e9},
+	}
+	samples := x.samples()
+	got := []float64{*x.noise().OthersCPU, float64(*samples[0].OthersCPUNs), float64(*samples[1].OthersCPUNs)}
+	if diff := cmp.Diff([]float64{0.05, 0, 0.1e9}, got); diff != "" {
+		t.Errorf("other programs in the trial, and in each half (-want +got):\n%s", diff)
 	}
 }

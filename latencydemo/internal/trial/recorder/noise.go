@@ -55,7 +55,7 @@ func (j *job) serverHidden() bool {
 
 // localNoise is otherPrograms for the runner's machine.
 func (j *job) localNoise() noise.Noise {
-	return otherPrograms(j.Machine.Noise, j.onThisMachine(), &j.Activity)
+	return j.otherPrograms(j.Machine.Noise, j.onThisMachine(), &j.Activity)
 }
 
 // mostOfOthersNs bounds a reading that rests on sampled ticks by the exact time of other programs in the whole trial.
@@ -74,8 +74,8 @@ func (j *job) mostOfOthersNs() int64 {
 }
 
 // otherPrograms returns the part of a machine's load that is noise to the trial's processes on that machine.
-func otherPrograms(load noise.Noise, processes []role.ProcessResult, seen *role.Activity) noise.Noise {
-	trial := noise.Trial{AwakeNs: map[int]int64{}}
+func (j *job) otherPrograms(load noise.Noise, processes []role.ProcessResult, seen *role.Activity) noise.Noise {
+	trial := noise.Trial{AwakeNs: map[int]int64{}, WrittenBytes: j.writtenAmong(processes, seen)}
 	for _, p := range processes {
 		if p.Machine != nil {
 			for cpu, ns := range p.Machine.AwakeNs {
@@ -96,6 +96,21 @@ func otherPrograms(load noise.Noise, processes []role.ProcessResult, seen *role.
 		trial.Programs = append(trial.Programs, program)
 	}
 	return load.During(trial)
+}
+
+// writtenAmong returns what the server has written to files, if it is one of the processes.
+func (j *job) writtenAmong(processes []role.ProcessResult, seen *role.Activity) int64 {
+	here := slices.ContainsFunc(processes, func(p role.ProcessResult) bool { return p.Name == runplan.ProcessBroker && p.Usage.CPUNs() > 0 })
+	return noise.WrittenBy(seen.WrittenBytes, here && j.Description.Promise.Stores())
+}
+
+// diskWorkPerNs returns the CPUs that the kernel has used for the server's files, on average over the readings.
+func (j *job) diskWorkPerNs() float64 {
+	var periodNs int64
+	for i := range j.Readings {
+		periodNs += j.Readings[i].Ns
+	}
+	return float64(j.Machine.Noise.Disk.NsFor(j.writtenAmong(j.onThisMachine(), &j.Activity))) / float64(max(1, periodNs))
 }
 
 // waitsOf returns nil if no thread was seen.

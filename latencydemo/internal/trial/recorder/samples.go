@@ -53,9 +53,11 @@ var serverStates = map[meters.ServerState]store.ServerState{
 func (j *job) samples() []store.Sample {
 	known := serverstats.Known
 	samples := slices.Grow([]store.Sample(nil), len(j.Readings))
-	mostOfOthersNs := j.mostOfOthersNs()
+	mostOfOthersNs, diskWork := j.mostOfOthersNs(), j.diskWorkPerNs()
 	for i, r := range j.Readings {
-		r.OthersCPUNs = min(r.OthersCPUNs, mostOfOthersNs)
+		if r.OthersCPUNs > 0 {
+			r.OthersCPUNs = min(max(0, r.OthersCPUNs-int64(diskWork*float64(r.Ns))), mostOfOthersNs)
+		}
 		if i > 0 && r.State == meters.StateGone && j.Readings[i-1].State == meters.StateGone {
 			r.State = meters.StateUnknown // a successor may be at work long before it is found
 		}

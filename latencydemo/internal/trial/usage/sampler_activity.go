@@ -26,8 +26,9 @@ func (w *activityWatch) start() {
 func (s *Sampler) Activity() (a role.Activity) {
 	w := &s.activity
 	server := s.nodes.watch.PIDs()
+	written := meters.ReadFileWrites(server).Since(w.written)
 	if !s.blind && w.census != nil {
-		a.Busiest = busiestOther(w.census, slices.Concat(server, s.nodes.watch.Helpers(), w.ours))
+		a.Busiest = busiestOther(w.census, slices.Concat(server, s.nodes.watch.Helpers(), w.ours), written == nil || *written > 0)
 	}
 	program := func(pids ...int) role.Program { return role.Program{PIDs: pids, CPUs: serverset.CPUsOf(pids)} }
 	if chain := s.nodes.chain; len(chain) > 0 {
@@ -39,7 +40,7 @@ func (s *Sampler) Activity() (a role.Activity) {
 		return a
 	}
 	if s.nodes.Set.Whole() {
-		a.Server, a.WrittenBytes = program(server...), meters.ReadFileWrites(server).Since(w.written)
+		a.Server, a.WrittenBytes = program(server...), written
 	} else if len(a.Chain) == 0 {
 		server = nil
 	}

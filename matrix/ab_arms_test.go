@@ -43,7 +43,8 @@ func TestABArms(t *testing.T) {
 		{"unequal promises on purpose", "none", append(slices.Clone(systems), "--unequal"), 0, []string{
 			"rounds of a, b, c", ", between UNEQUAL guarantees", "- a guarantees: ack received, slow readers: disconnected; c guarantees: ack stored",
 		}},
-		{"two arms", "none", fixed[:4], 2, []string{"--arm is given 2 times: want three or more"}},
+		{"two arms", "head:slow", fixed[:4], 1, []string{"FAIL: fix against before: the median latency is "}},
+		{"one arm", "none", fixed[:2], 2, []string{"--arm is given once: want two or more"}},
 		{"a name twice", "none", arms("a:", "b:env.ARM=head", "a:"), 2, []string{"--arm a is given twice"}},
 		{"no name", "none", arms(":env.ARM=head", "b:", "c:"), 2, []string{"want NAME:k=v"}},
 		{"the same thrice", "none", arms("a:", "b:", "c:"), 2, []string{"all arms are the same"}},
@@ -82,7 +83,7 @@ func TestABArms(t *testing.T) {
 					t.Fatalf("exit code %d, want %d and %q:\n%s%s", code, tt.code, want, stdout, stderr)
 				}
 			}
-			if stdout == "" {
+			if stdout == "" || tt.why == "two arms" { // which are stored as base and head
 				return
 			}
 			if md, err := os.ReadFile(summary); err != nil || !strings.HasPrefix(string(md), "### ") {

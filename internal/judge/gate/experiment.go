@@ -142,6 +142,7 @@ type Arm struct {
 	Grid   *grid.Grid      `json:"grid"`   // the workloads, with this arm's settings applied
 
 	// Optional fields.
+	Title      string           `json:"title,omitempty"`       // what the user calls base or head
 	Broker     string           `json:"broker,omitempty"`      // path of the standalone broker binary
 	BenchBuild *runrecord.Build `json:"bench_build,omitempty"` // describes Binary if Build does not
 	Without    []string         `json:"without,omitempty"`     // settings omitted because Broker lacks them

@@ -9,9 +9,12 @@ import (
 	"felix/internal/small/phrase"
 )
 
-// Sides names base and head by their systems if these differ, or else by their targets. It returns the zero value if the
-// experiment compares versions or settings of one server, or more than two arms.
+// Sides names base and head as the user has, or by their systems if these differ, or else by their targets. It returns the zero value
+// if the experiment compares unnamed versions or settings of one server, or more than two arms.
 func (x *Experiment) Sides() contrast.Sides {
+	if titles := x.sidesBy(func(a *Arm) string { return a.Title }); titles.Named() {
+		return titles
+	}
 	if systems := x.systems(); systems.Named() {
 		return systems
 	}

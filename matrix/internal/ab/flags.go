@@ -24,7 +24,7 @@ type Options struct {
 	baseSet, headSet       []string // key=value settings of each side
 	BaseTarget, HeadTarget string   // file or address of the server of each side
 	Repo                   string   // directory of the repository whose servers are compared; "" for Felix itself
-	arms                   []string // three or more variants to compare, instead of base and head
+	arms                   []string // two or more variants to compare, instead of base and head
 	Bench                  string   // whose latencydemo measures: gate.BenchOwn, gate.BenchHead, or "" to choose
 	allowUnknown           []string // broker settings that an older brokerd may lack
 	unequal                bool     // allow sides with different delivery guarantees
@@ -66,7 +66,7 @@ func NewFlags(o *Options) *pflag.FlagSet {
 	f.StringArrayVar(&o.headSet, "head-set", nil, "settings of head, as `KEY=VALUE`; repeatable")
 	f.StringVar(&o.BaseTarget, "base-target", "", "server of base: a target `FILE`, or a URL")
 	f.StringVar(&o.HeadTarget, "head-target", "", "server of head: a target `FILE`, or a URL")
-	f.StringArrayVar(&o.arms, "arm", nil, "one of three or more variants to compare, as `NAME:KEY=VALUE`")
+	f.StringArrayVar(&o.arms, "arm", nil, "one of two or more variants to compare, as `NAME:KEY=VALUE`")
 	f.Var(&o.Within, "within", "go on until each case's change is known this closely, as 2%")
 	f.StringVar(&o.onlyCase, "case", "", "measure only the load with this `NAME`, such as '200 streams'")
 	f.StringVar(&o.accept, "accept", "", "waive every regression for this `REASON`, but no fault or limit")

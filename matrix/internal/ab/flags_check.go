@@ -22,7 +22,7 @@ import (
 //
 //   - two builds or two sets of settings: --base, --head, --base-set and --head-set;
 //   - two servers: --base-target and --head-target;
-//   - three or more sets of settings for one build: --arm;
+//   - two or more sets of settings for one build: --arm;
 //   - one build and a slowed copy of it: --canary;
 //   - the builds and settings of two sessions: --base and --head;
 //   - whatever an earlier session compared: --resume.
@@ -173,19 +173,18 @@ func (o *Options) checkComparison() error {
 	return nil
 }
 
-// checkArmFlags requires at least three arms, and rejects the flags that apply only to base and head.
+// checkArmFlags requires at least two arms, and rejects the flags that apply only to base and head.
 func (o *Options) checkArmFlags() error {
 	switch {
-	case len(o.arms) < 3:
-		return cli.Usagef("compare two variants with --base-set and --head-set",
-			"--arm is given %d times: want three or more", len(o.arms))
+	case len(o.arms) < 2:
+		return cli.Usagef("add the variant to compare it with, as --arm before:", "--arm is given once: want two or more")
 	case o.hasBaseOrHead() || o.hasSideSettings():
 		return cli.Usagef("--arm compares settings of one binary: name the binary with --bin",
 			"--arm cannot be used with --base, --head, --base-set or --head-set")
 	case o.Canary != "":
 		return cli.Usagef("leave --canary out", "--canary cannot be used with --arm")
-	case o.Within > 0:
-		return cli.Usagef("compare two variants at a time, with --base-set and --head-set", "--within cannot be used with --arm")
+	case o.Within > 0 && len(o.arms) > 2:
+		return cli.Usagef("compare two variants at a time", "--within cannot be used with --arm for three or more variants")
 	}
 	return nil
 }

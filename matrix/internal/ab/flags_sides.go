@@ -23,6 +23,7 @@ import (
 // from --base and --base-set, from --head and --head-set, or from one --arm.
 type ArmFlags struct {
 	Name         string
+	title        string   // see gate.Arm.Title
 	source       string   // a commit or the path of a latencydemo; "" means the binary given by --bin
 	sourceFlag   string   // flag that source came from, for error messages
 	Target       string   // the value of --base-target or --head-target, or a URL or file of a ranking
@@ -40,10 +41,15 @@ func (f ArmFlags) With(flag, setting string) ArmFlags {
 	return f
 }
 
-// flagsOfArms returns the flags of each arm: base and head, or the three or more arms given by --arm.
+// flagsOfArms returns the flags of each arm: base and head, or the three or more arms given by --arm. Two of those are base and head.
 func (o *Options) flagsOfArms() ([]ArmFlags, error) {
 	if len(o.arms) > 0 {
-		return parseArms(o.arms)
+		arms, err := parseArms(o.arms)
+		if len(arms) == 2 {
+			arms[0].title, arms[1].title = arms[0].Name, arms[1].Name
+			arms[0].Name, arms[1].Name = pairing.Base, pairing.Head
+		}
+		return arms, err
 	}
 	head := o.Head
 	if o.alike {
@@ -58,7 +64,7 @@ func (o *Options) flagsOfArms() ([]ArmFlags, error) {
 // NewArm resolves the arm's build, parses its settings and gives it the grid of gridOf. If only the grid fails,
 // the arm is returned with the error.
 func (o *Options) NewArm(f ArmFlags, gridOf func(*engine.Arm) (*grid.Grid, error)) (*engine.Arm, error) {
-	a := &engine.Arm{Arm: session.Arm{Name: f.Name, Aside: f.aside}, BrokerOnly: o.Bench == gate.BenchHead}
+	a := &engine.Arm{Arm: session.Arm{Name: f.Name, Aside: f.aside}, Title: f.title, BrokerOnly: o.Bench == gate.BenchHead}
 	if err := o.resolve(a, f); err != nil {
 		return nil, err
 	}

@@ -165,10 +165,10 @@ func (p *planner) setRules() error {
 	switch err := p.SetPairs(engine.WantedPairs{Fixed: o.Pairs, GateBlocks: g.Pairs, Looks: o.looks}, len(p.arms)); {
 	case err != nil:
 		return err
-	case len(o.arms) > 0 && len(p.Spec.Waivers) > 0:
-		return cli.Usagef("remove the waivers from the gate's file", "%s has waivers, which cannot be used with --arm", g.Name)
-	case len(o.arms) > 0 && len(p.Spec.Limits) > 0:
-		return cli.Usagef("remove the limits from the gate's file", "%s has limits, which cannot be used with --arm", g.Name)
+	case len(o.arms) > 2 && len(p.Spec.Waivers) > 0:
+		return cli.Usagef("remove the waivers from the gate's file", "%s has waivers, which cannot be used with --arm for three or more variants", g.Name)
+	case len(o.arms) > 2 && len(p.Spec.Limits) > 0:
+		return cli.Usagef("remove the limits from the gate's file", "%s has limits, which cannot be used with --arm for three or more variants", g.Name)
 	case o.NoLimits || p.Kind == gate.KindAA:
 		p.Spec.Limits = nil
 	}

@@ -26,6 +26,7 @@ import (
 // latencydemo, which contains the broker. Each arm has its own grid.
 type Arm struct {
 	session.Arm               // its Plans and Flags, and the Grid of a search, belong to the run and are not stored
+	Title       string        // see gate.Arm.Title
 	Source      builds.Source // the commit or file that the arm's programs come from
 	Settings    []string      // applied to every case, for example "payload=256"
 	Commit      string        // with --repo: the commit whose server is measured

@@ -86,6 +86,7 @@ const fromCommitPrefix = "commit "
 func storedArm(dir string, a *Arm) gate.Arm {
 	stored := gate.Arm{
 		Name:       a.Name,
+		Title:      a.Title,
 		From:       a.Source.String(),
 		Set:        a.allSettings(),
 		Build:      a.Build,
@@ -140,6 +141,7 @@ func restoreArm(dir string, stored *gate.Arm, bench string) (*Arm, error) {
 			BenchBuild: stored.BenchBuild,
 		},
 		Source:     builds.Source{SavedDescription: stored.From},
+		Title:      stored.Title,
 		Dropped:    stored.Dropped,
 		OneProcess: stored.OneProcess,
 		FullGrid:   stored.Grid,

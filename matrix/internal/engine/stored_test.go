@@ -43,6 +43,7 @@ func TestAComparisonLoadsAsItWasSaved(t *testing.T) {
 		return a
 	}
 	brokerOnly := func(a *Arm) {
+		a.Title = "my " + a.Name
 		a.BrokerOnly, a.BenchBuild, a.Broker = true, &runrecord.Build{}, &session.Broker{Binary: a.Binary + "d", Without: []string{"key"}}
 	}
 	running := func(a *Arm) { a.Target, a.OneProcess = deployment.Target{Broker: "127.0.0.1:1"}, true }

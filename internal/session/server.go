@@ -329,12 +329,16 @@ func (s *Session) runCheck(t Trial, env ...string) (endedTrial, error) {
 	return endedTrial{Trial: t, process: p, Ending: e}, err
 }
 
-// setupError returns an error if the command of --setup has failed for t. It would do so for every further trial.
+// setupError returns an error if the command of --setup has failed for t, or the server lacks a setting that was given. That would
+// hold for every further trial.
 func (t *endedTrial) setupError() error {
-	if t.code() != finding.CodeSetupCommand {
+	if !t.code().IsBadSetup() {
 		return nil
 	}
 	where := strings.TrimSpace(t.Arm.Name + " " + t.GridCase().Name)
+	if t.code() == finding.CodeSettingNotApplied { // the message has the setting, and the load plays no part
+		where = cmp.Or(t.Arm.Name, where)
+	}
 	return &cli.UsageError{Err: t.code().Errorf("%s: %s", where, t.Complaint.Message), Hint: t.Complaint.Hint}
 }
 

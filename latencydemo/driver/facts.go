@@ -39,7 +39,8 @@ type Facts struct {
 	Client string `json:"client"` // the client library, from ModuleVersion
 	// Set holds values by name. They replace those of Trial.Set and go into the record. A name that Settings does not list
 	// adds a limit that users cannot set, such as "replicas"; for such a name, the value "" is recorded as unknown.
-	// Values must be equal from run to run, because comparisons report every difference.
+	// Values must be equal from run to run, because comparisons report every difference. A value other than the user has given
+	// ends the run. Numbers, times and sizes are compared as such, where 1GB is 1024MB; return any other spelling as it was given.
 	Set      map[string]string `json:"set"`
 	Warnings []string          `json:"warnings"` // for the record
 	// DroppedBefore is the count of a DropCounter before the trial. The benchmark subtracts it from later counts.

@@ -74,6 +74,7 @@ var classes = map[finding.Code]class{
 	finding.CodeNoRoom:             innocent,
 	finding.CodeCaseRefused:        innocent,
 	finding.CodeOthersPublish:      innocent,
+	finding.CodeSettingNotApplied:  innocent,
 	finding.CodeSetupCommand:       innocent,
 	finding.CodeSubscribersBusy:    innocent,
 	finding.CodeUndersized:         innocent,

@@ -16,7 +16,7 @@ import (
 // ServerOf returns what the loaded target means for the cases that measure it. t.System must hold --system, if that is given.
 // Errors are of type *cli.UsageError.
 func ServerOf(t deployment.Target) (server grid.Server, err error) {
-	server.Running, server.Path = t.Running(), t.IsPath()
+	server.Running, server.Path, server.NamedStream = t.Running(), t.IsPath(), t.Stream != ""
 	if t.System != "" {
 		system, err := workload.ParseSystem(t.System)
 		if err != nil {

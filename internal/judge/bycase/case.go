@@ -10,6 +10,7 @@ import (
 	"felix/internal/judge/causes"
 	"felix/internal/judge/proviso"
 	"felix/internal/judge/stat"
+	"felix/internal/judge/unvaried"
 	"felix/internal/record/runrecord"
 )
 
@@ -26,6 +27,7 @@ type MeasuredCase struct {
 	Kind     string
 	Case     runrecord.Case     // from the first trial; others may differ in seed and run size
 	Config   map[string]string  // effective settings by "broker.KEY" etc.; shared, do not modify
+	Reported []string           // the settings that the server of another system has told, as sorted NAME=VALUE
 	Lossless runrecord.Lossless // whether the settings guarantee that nothing is dropped
 	Promise  *runrecord.Promise // the system's delivery guarantee; nil for probes and older records
 
@@ -68,6 +70,7 @@ type MeasuredCase struct {
 	Caveats     []Mark      // remarks that must be published with the figure, among them the marks of Provisos
 	Provisos    proviso.Set // of the N valid trials
 
+	reach          unvaried.Reach
 	histogramsKept bool // copy of Grouper.KeepHistograms
 }
 

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"felix/internal/judge/proviso"
+	"felix/internal/judge/unvaried"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 )
@@ -171,6 +172,7 @@ func (g *Grouper) newCase(r *runrecord.Record, key string, config map[string]str
 		Kind:       r.Kind,
 		Case:       r.Case,
 		Config:     config,
+		Reported:   reportedIn(&r.Config),
 		Lossless:   r.Lossless,
 		Promise:    r.Promise,
 		MainIsRate: r.Case.MeasuresRate(),
@@ -183,9 +185,19 @@ func (g *Grouper) newCase(r *runrecord.Record, key string, config map[string]str
 		HostName:   g.hostName(&r.Host),
 		Env:        maps.Clone(r.Env),
 		Perturbed:  slices.Clone(r.Perturbed),
+		reach:      unvaried.ReachOf(r),
 
 		Reasons: map[string]int{},
 	}
+}
+
+func reportedIn(c *runrecord.Config) (settings []string) {
+	for _, name := range slices.Sorted(maps.Keys(c.System)) {
+		if s := c.System[name]; s.Reported() {
+			settings = append(settings, name+"="+ValueText(s.Value))
+		}
+	}
+	return settings
 }
 
 func sizesOf(c *runrecord.Case) sizes {

@@ -2,6 +2,7 @@ package bycase
 
 import (
 	"cmp"
+	"slices"
 
 	"felix/internal/judge/unvaried"
 	"felix/internal/plan/casekey"
@@ -33,29 +34,35 @@ func (c *MeasuredCase) Obstacles(asked unvaried.Obstacles, head *MeasuredCase, m
 
 // Unvaried holds what differs in a table although the user has not varied it.
 type Unvaried struct {
-	Between unvaried.Differences // cases that a reader compares
-	Within  unvaried.Differences // the trials of one case
+	Unreached []string             // see unvaried.Unreached
+	Between   unvaried.Differences // cases that a reader compares
+	Within    unvaried.Differences // the trials of one case
 	// Unexplained has the IDs of the cases that differ so from another of their system. Nothing else may pass for the cause.
 	Unexplained map[string]bool
 }
 
 // Sentences returns the first lines of the table.
-func (u Unvaried) Sentences() []string { return append(u.Between.Sentences(), u.Within.Sentences()...) }
+func (u Unvaried) Sentences() []string {
+	return slices.Concat(u.Unreached, u.Between.Sentences(), u.Within.Sentences())
+}
 
 // Unvaried looks at the trials of each case, at the builds or arms that have run one case, and at the cases that differ in one factor.
 func (n Names) Unvaried(all []MeasuredCase) Unvaried {
 	u := Unvaried{Unexplained: map[string]bool{}}
 	var (
-		list  []*MeasuredCase
-		names []string
-		keys  []casekey.Key
-		byKey = map[string][]*MeasuredCase{}
+		list    []*MeasuredCase
+		names   []string
+		keys    []casekey.Key
+		reaches []unvaried.Reach
+		byKey   = map[string][]*MeasuredCase{}
 	)
 	for i := range all {
 		c := &all[i]
 		list, names, byKey[c.Key] = append(list, c), append(names, n.Of(c)), append(byKey[c.Key], c)
 		keys = append(keys, casekey.ParseKey(n.Of(c)).Except(func(t casekey.Term) bool { return t.Bare }))
+		reaches = append(reaches, c.reach)
 	}
+	u.Unreached = unvaried.Unreached(reaches...)
 	shared, _ := casekey.Split(keys...)
 	short := func(name string) string { return casekey.ParseKey(name).Without(casekey.FactorsOf(shared)...).String() }
 	for i, c := range list {

@@ -311,7 +311,7 @@ func (x *Experiment) judge(
 		} else {
 			v = verdict.BrokenArms(spec, names, verdict.Unusable(err))
 		}
-		v.Unequal, v.Reasons = x.Unequal, x.afterMutedSettings(v.Reasons)
+		v.Unequal, v.Reasons = x.Unequal, x.afterUnreached(x.afterMutedSettings(v.Reasons), records)
 		if x.Spec.OfOlderRelease {
 			v.Reasons = append(v.Reasons, verdict.Reason{}.Saying(byTodaysRules))
 		}
@@ -327,6 +327,7 @@ func (x *Experiment) judge(
 	}
 	x.noteUnmeasured(&v, cases)
 	t := x.withAmounts(x.withNotes(v), spec, cases)
+	t.Reasons = x.afterUnreached(t.Reasons, records)
 	t.Proposed = x.proposeWaivers(spec, t, records)
 	if len(cases) == 1 && !spec.IsLongCase(cases[0].Name) {
 		t.Main = x.mainMetric(&cases[0], t.Metrics)

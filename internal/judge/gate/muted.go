@@ -6,8 +6,11 @@ import (
 	"strings"
 
 	"felix/internal/felix/settings"
+	"felix/internal/judge/unvaried"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/workload"
+	"felix/internal/record/runrecord"
+	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 )
 
@@ -65,7 +68,22 @@ func (x *Experiment) MutedSettings() (sentences []string) {
 
 // afterMutedSettings returns the reasons of a verdict with MutedSettings before them.
 func (x *Experiment) afterMutedSettings(reasons []verdict.Reason) []verdict.Reason {
-	for _, sentence := range slices.Backward(x.MutedSettings()) {
+	return after(x.MutedSettings(), reasons)
+}
+
+// afterUnreached returns the reasons of a verdict after the settings of the arms that nobody got.
+func (x *Experiment) afterUnreached(reasons []verdict.Reason, records []*runrecord.Record) []verdict.Reason {
+	var sides []unvaried.Reach
+	for _, a := range x.Arms {
+		if i := slices.IndexFunc(records, func(r *runrecord.Record) bool { return r.Valid && optional.OrZero(r.Arm) == a.Name }); i >= 0 {
+			sides = append(sides, unvaried.ReachOf(records[i], a.Set...))
+		}
+	}
+	return after(unvaried.Unreached(sides...), reasons)
+}
+
+func after(sentences []string, reasons []verdict.Reason) []verdict.Reason {
+	for _, sentence := range slices.Backward(sentences) {
 		reasons = slices.Insert(slices.Clip(reasons), 0, verdict.Reason{}.Saying("%s", sentence))
 	}
 	return reasons

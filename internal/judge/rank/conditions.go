@@ -13,11 +13,13 @@ import (
 func unequalConditions(servers []Server) (sentences []string) {
 	servers = slices.DeleteFunc(slices.Clone(servers), func(s Server) bool { return s.described() == nil })
 	var sides []unvaried.Side
+	var reaches []unvaried.Reach
 	for i := range servers {
-		sides = append(sides, servers[i].side())
+		s := &servers[i]
+		sides, reaches = append(sides, s.side()), append(reaches, unvaried.ReachOf(s.described(), s.Arm.Set...))
 	}
 	if len(sides) > 1 {
-		sentences = unvaried.Find(sides...).Sentences()
+		sentences = append(unvaried.Unreached(reaches...), unvaried.Find(sides...).Sentences()...)
 	}
 	var variables []string
 	for _, s := range servers {

@@ -161,7 +161,7 @@ func (s *gridSpec) newCase(block int, chosen combination) (expandedCase, error) 
 	if err != nil {
 		return expandedCase{}, err
 	}
-	if !b.when.adapt(&planned.Case, s.server.systemOf(&planned.Case, setBy.states)) {
+	if !b.when.adapt(&planned.Case, s.server.systemOf(&planned.Case, setBy.states), s.server != nil && s.server.NamedStream) {
 		return expandedCase{}, errOtherSystem
 	}
 	planned.Parallel = planned.Case.CPUs == workload.CPUsSeveral

@@ -22,6 +22,8 @@ type Server struct {
 	Setup workload.Setup
 	// Running is true if the server runs already, so that a case can neither place nor configure it.
 	Running bool
+	// NamedStream is true if the user names the stream, whose limits a case then cannot choose.
+	NamedStream bool
 	// Path is true if the subscribers read another stream than the publishers write.
 	Path bool
 	// Scheme is that of its URL, or the zero value.

@@ -42,9 +42,9 @@ func (d document) parseCondition(when entry) (condition, error) {
 }
 
 // adapt reports whether the system meets the condition. If so, it gives the case what the condition implies.
-func (when condition) adapt(c *workload.Case, system workload.System) bool {
+func (when condition) adapt(c *workload.Case, system workload.System, namedStream bool) bool {
 	for ability, wanted := range when {
-		if abilities[ability](system) != wanted {
+		if has := abilities[ability](system) && (ability != limitAbility || !namedStream); has != wanted {
 			return false
 		}
 	}

@@ -144,6 +144,8 @@ var (
 	CodeFaultCommand = reason("fault-command", BlameCase, CauseUnsuitableCase, "try the command of --fault by hand")
 	// The command that should prepare the server failed.
 	CodeSetupCommand = reason("setup-command", BlameCase, CauseUnsuitableCase, "try the command of --setup by hand")
+	// The server reported another value than `--system-set` gives, so the run was refused.
+	CodeSettingNotApplied = reason("setting-not-applied", BlameCase, CauseUnsuitableCase, "set the value on the server itself, or leave it out")
 	// A subscriber was offline for longer than the server had said that it keeps a session.
 	CodeSessionExpired = reason("session-expired", BlameCase, CauseUnsuitableCase, "lower --backlog, or let the server keep sessions for longer")
 	// Our subscribers take too long for each message to keep up with the load. That says nothing against the server.
@@ -289,3 +291,6 @@ var (
 	// The warning is from a record that was written before findings had codes.
 	CodeOldWarning = warning("old-warning", BlameCase, "the record is of an older release: read the text")
 )
+
+// IsBadSetup reports whether c says that the server could not be set up as the user has asked. That ends a session.
+func (c Code) IsBadSetup() bool { return c == CodeSetupCommand || c == CodeSettingNotApplied }

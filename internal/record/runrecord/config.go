@@ -1,5 +1,7 @@
 package runrecord
 
+import "strings"
+
 // Config holds every effective setting and its origin.
 type Config struct {
 	Broker    map[string]Setting `json:"broker"`           // settings of Felix's broker, by name
@@ -17,6 +19,18 @@ type Setting struct {
 	Value any    `json:"value"` // the value that was in effect
 	From  string `json:"from"`  // where it was set, such as a flag, or "default"
 }
+
+// AssumedPrefix begins the origin of a value that the user's server has not confirmed.
+const AssumedPrefix = "assumed: "
+
+// Assumed reports whether the value is only assumed.
+func (s Setting) Assumed() bool { return strings.HasPrefix(s.From, AssumedPrefix) }
+
+// ToldByServer is the origin of a value that the server has told.
+const ToldByServer = "server"
+
+// Reported reports whether the server has told the value.
+func (s Setting) Reported() bool { return s.From == ToldByServer }
 
 // Socket describes the sockets of one role (broker, publisher or subscriber) as the kernel configured them. Values that
 // cannot be read are -1 or null.

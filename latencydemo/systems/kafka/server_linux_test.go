@@ -214,7 +214,7 @@ func (u *usersServer) testLogins(t *testing.T) {
 func (u *usersServer) testUsersTopic(t *testing.T) {
 	_, err := u.admin.CreateTopic(t.Context(), 2, 1, map[string]*string{"flush.messages": new("1")}, "orders")
 	must(t, err)
-	c := caseWith(t, "flush=never assignor=cooperative_sticky")
+	c := caseWith(t, "assignor=cooperative_sticky")
 	c.Partitions, c.GroupSize = 2, 2
 	_, err = endOffsets(t.Context(), &cluster{admin: u.admin}, trialOf(t, c), []string{"orders"})
 	must(t, err)
@@ -233,6 +233,9 @@ func (u *usersServer) testUsersTopic(t *testing.T) {
 			t.Errorf("flush=%v, want that of the topic", got)
 		}
 	}
+	c.SystemSet[setFlush] = "never"
+	_, err = u.try(t, u.open, c, named)
+	mustBeRefused(t, err, "flush=never: the server reports always")
 	_, err = u.try(t, u.open, caseWith(t, ""), named)
 	mustBeRefused(t, err, "topic orders has 2 partitions, not 1")
 

@@ -135,14 +135,15 @@ func TestNATSLimitsAreAskedOrAssumed(t *testing.T) {
 
 	c := coreNATS
 	c.SystemSet = map[string]string{"max_pending": "1GB", "write_deadline": "120s"}
-	r = s.run(c, s.withAdmin)
-	systemtest.WantSettings(t, r, map[string]string{"max_pending": "3MB, server", "write_deadline": "120s, server"})
-	said := strings.Join(r.Warnings, "\n")
-	if !strings.Contains(said, "max_pending=1GB: the server reports 3MB") || strings.Contains(said, "write_deadline") {
-		t.Errorf("warnings %q: want one about max_pending alone", r.Warnings)
-	}
+	_, err := s.try(c, s.withAdmin)
+	systemtest.WantUsageError(t, err, "max_pending=1GB: the server reports 3MB", "running server")
+	c.SystemSet["max_pending"] = "3072kb"
+	systemtest.WantSettings(t, s.run(c, s.withAdmin), map[string]string{"max_pending": "3072kb, server", "write_deadline": "120s, server"})
+	decimal := startNATS(t, "max_pending: 3M")
+	c.SystemSet = map[string]string{"max_pending": "3000K"}
+	systemtest.WantSettings(t, decimal.run(c, decimal.withAdmin), map[string]string{"max_pending": "3000K, server"})
 
-	_, err := s.try(coreNATS, startNATS(t, "").withAdmin)
+	_, err = s.try(coreNATS, startNATS(t, "").withAdmin)
 	systemtest.WantUsageError(t, err, "belongs to another server", "http_port")
 	_, err = s.try(workload.Case{System: workload.SystemNATS, Payload: 4096}, nil)
 	systemtest.WantUsageError(t, err, "max_payload is 2048", "--payload")

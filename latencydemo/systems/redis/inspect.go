@@ -29,19 +29,15 @@ func (pubSub) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	if strings.HasPrefix(facts.Server, "valkey ") {
 		addUncounted(ctx, c, facts.Set)
 	}
+	if t.UsersServer || t.Case.Setup != "" {
+		addOutputBuffer(ctx, c, t, facts.Set)
+	}
 	if !t.UsersServer {
 		return facts, nil
 	}
 	facts.FreeBytes = askFreeBytes(ctx, c, t, s)
 	facts.IdleLimit = askIdleLimit(ctx, c, t)
 	addClientMemory(ctx, c, t, facts.Set)
-	if limit, told := limitIn(configValue(ctx, c, limitKey), "pubsub"); told { // hosted servers often refuse CONFIG
-		value := limit.String()
-		if given, err := parseLimit(t.Set[setOutputBuffer]); err == nil && given == limit {
-			value = t.Set[setOutputBuffer] // another spelling is no contradiction
-		}
-		facts.Set[setOutputBuffer] = value
-	}
 	if s.StreamsNamed && isStream(ctx, s, s.Streams[0]) {
 		facts.Warnings = append(facts.Warnings, fmt.Sprintf(
 			"your Stream %s is not measured: the run publishes to a channel of that name; give --system %s", s.Streams[0], streamsSystem))
@@ -76,6 +72,17 @@ func checkSubscription(ctx context.Context, t *driver.Trial, s *driver.Server, c
 		return checkPatterns(ctx, s, c, spread, streams)
 	}
 	return checkChannels(ctx, s, c, streams)
+}
+
+// addOutputBuffer adds the limit of a subscriber's output buffer.
+func addOutputBuffer(ctx context.Context, c *resp.Client, t *driver.Trial, set map[string]string) {
+	if limit, told := limitIn(configValue(ctx, c, limitKey), "pubsub"); told { // hosted servers often refuse CONFIG
+		value := limit.String()
+		if given, err := parseLimit(t.Set[setOutputBuffer]); err == nil && given == limit {
+			value = t.Set[setOutputBuffer] // another spelling is no contradiction
+		}
+		set[setOutputBuffer] = value
+	}
 }
 
 // isStream reports whether the server tells that a key is a Stream.

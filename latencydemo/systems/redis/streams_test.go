@@ -155,6 +155,8 @@ func TestStreamsRefuseServers(t *testing.T) {
 		{rules: "-xgroup", text: "NOPERM", hint: "+@stream"},
 		{rules: "-xtrim", text: "trim stream", hint: "+@stream"},
 		{rules: "-select", path: "1", text: "select the database: NOPERM", hint: "leave the path of the URL out"},
+		{set: "appendonly=yes", text: "appendonly=yes: the server reports no", hint: "running server"},
+		{conf: "maxmemory 1gb", set: "maxmemory=1g", text: "the server reports 1073741824", hint: "running server"},
 		{path: "first", text: "not the number of a database", hint: "redis://HOST/0"},
 		{stream: "price", text: "holds a string", hint: "another key"},
 		{stream: "orders", set: "maxlen=10", text: "would delete the entries of your stream", hint: "leave that setting"},

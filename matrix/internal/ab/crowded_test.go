@@ -46,6 +46,20 @@ func TestCrowdedAdapts(t *testing.T) {
 	}
 }
 
+// The server would report the stream's own limit, and so the gate would be refused for a setting that the user has not given.
+func TestCrowdedSetsNoLimitOfANamedStream(t *testing.T) {
+	g, err := presets.Grid("ci-crowded")
+	if err == nil {
+		err = g.Against(grid.Server{Systems: []workload.System{workload.SystemJetStream}, NamedStream: true})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if c := g.Cells[0].Case; len(c.SystemSet) > 0 || c.IdleConns == 0 {
+		t.Errorf("got %s, want a crowd without settings", c.Key())
+	}
+}
+
 func TestThoroughGate(t *testing.T) {
 	g, err := gate.FindFile("thorough", presets.GateNamed, time.Now())
 	if err != nil {

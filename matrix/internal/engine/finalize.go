@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -139,10 +140,13 @@ func (p *preparation) tryServers() error {
 	return err
 }
 
-// checkServers sends a message through each distinct server.
+// checkServers sends a message through each distinct server, with each of the settings that it is said to have.
 func (x *Engine) checkServers(arms Arms) error {
 	for i, a := range arms {
-		if slices.ContainsFunc(arms[:i], a.sameServer) {
+		alike := func(b *Arm) bool {
+			return a.sameServer(b) && maps.Equal(a.Grid.Cells[0].Case.SystemSet, b.Grid.Cells[0].Case.SystemSet)
+		}
+		if slices.ContainsFunc(arms[:i], alike) {
 			continue
 		}
 		check := x.Experiment.CheckServer

@@ -136,7 +136,7 @@ func (r *ranking) admit(d *engine.Draft) error {
 		switch {
 		case r.x.Interrupted():
 			return r.x.Stops.Soft.Err()
-		case isRefusal && finding.CodeOf(err) != finding.CodeSetupCommand:
+		case isRefusal && !finding.CodeOf(err).IsBadSetup():
 			hint = refusal.Hint
 			refuse(d, a, reasonOf(refusal))
 			r.sayWrapped(fmt.Sprintf("%s comes last: %s (hint: %s)", a.Name, a.Dropped, hint))

@@ -5,8 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -266,7 +264,7 @@ func (o *otherSystem) allSettings() []driver.Setting {
 func (o *otherSystem) settings(serve runplan.Serve) map[string]runrecord.Setting {
 	records := map[string]runrecord.Setting{}
 	for name, value := range o.told() {
-		records[name] = runrecord.Setting{Value: value, From: "server"}
+		records[name] = runrecord.Setting{Value: value, From: runrecord.ToldByServer}
 		if value == "" {
 			records[name] = runrecord.Setting{From: "unknown"}
 		}
@@ -281,9 +279,9 @@ func (o *otherSystem) settings(serve runplan.Serve) map[string]runrecord.Setting
 		case o.adjusted[s.Name] != "":
 			from = "client, in place of " + o.adjusted[s.Name]
 		case o.trial.Assumed(s.Name):
-			from = "assumed: " + from
+			from = runrecord.AssumedPrefix + from
 		case o.usersChoice() && told != "":
-			from = "server"
+			from = runrecord.ToldByServer
 		}
 		records[s.Name] = runrecord.Setting{Value: o.trial.Set[s.Name], From: from}
 	}
@@ -299,22 +297,6 @@ func (o *otherSystem) versions() *runrecord.Versions {
 		return nil
 	}
 	return &runrecord.Versions{Server: optional.NonZero(o.facts.Server), Client: optional.NonZero(o.facts.Client)}
-}
-
-// contradictions returns a warning for each value of --system-set that the user's server has reported otherwise.
-func (o *otherSystem) contradictions() []string {
-	var warnings []string
-	given := o.trial.Case.SystemSet
-	for _, name := range slices.Sorted(maps.Keys(given)) {
-		switch told := o.told()[name]; {
-		case !o.usersChoice() || told == "" || strings.EqualFold(told, given[name]):
-		case name == tlsSetting.Name:
-			warnings = append(warnings, o.upgradeWarning())
-		default:
-			warnings = append(warnings, fmt.Sprintf("--system-set %s=%s: the server reports %s", name, given[name], told))
-		}
-	}
-	return warnings
 }
 
 // sourceOf says where the value of s came from. The cases are in order of precedence.
@@ -381,6 +363,9 @@ func (s *runningServer) prepare(ctx context.Context) (err error) {
 		if s.prepared.Facts, err = inspector.Inspect(ctx, &s.trial, s.target); err != nil {
 			return s.prepareError(err)
 		}
+	}
+	if err := s.checkGiven(s.prepared.Facts.Set); err != nil {
+		return err
 	}
 	if err := s.addTLSFacts(ctx); err != nil {
 		return s.prepareError(err)

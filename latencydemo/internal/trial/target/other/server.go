@@ -96,8 +96,11 @@ func (o *otherSystem) adoptFacts(runner sut.Runner, a *role.Access, p *role.Prep
 	for _, warning := range p.StillLeft {
 		runner.Warn(finding.CodeCleanUp, "%s", warning)
 	}
-	for _, warning := range slices.Concat(p.Facts.Warnings, o.contradictions()) {
+	for _, warning := range p.Facts.Warnings {
 		runner.Warn(finding.CodeServerSetting, "%s", warning)
+	}
+	if o.upgraded() {
+		runner.Warn(finding.CodeServerSetting, "%s", o.upgradeWarning())
 	}
 	return nil
 }

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
+	"felix/internal/small/quantity"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/adminhttp"
 	"felix/latencydemo/systems/internal/clients"
@@ -65,6 +67,9 @@ func Facts(ctx context.Context, t *driver.Trial, s *driver.Server, conn *nats.Co
 		}
 	}
 	facts.Set[SetMaxPending] = sizeFact(page.MaxPending)
+	if given := t.Set[SetMaxPending]; page.MaxPending > 0 && bytesIn(given) == page.MaxPending {
+		facts.Set[SetMaxPending] = given // another spelling is no contradiction
+	}
 	facts.Set[setWriteDeadline] = TimeFact(t.Set[setWriteDeadline], page.WriteDeadline)
 	return facts, page, nil
 }
@@ -112,6 +117,18 @@ func sizeFact(bytes int64) string {
 		bytes, unit = bytes/1024, larger
 	}
 	return strconv.FormatInt(bytes, 10) + unit
+}
+
+// bytesIn reads a size of the server's configuration, where 1K is 1000 and 1KB is 1024. It returns 0 for any other text.
+func bytesIn(text string) int64 {
+	text = strings.ToUpper(text)
+	if strings.HasSuffix(text, "B") && !strings.HasSuffix(text, "IB") {
+		text = strings.TrimSuffix(text, "B") + "I"
+	} else if strings.TrimRight(text, "KMGT") != text {
+		text += "B"
+	}
+	bytes, _ := quantity.ParseSize(text)
+	return bytes
 }
 
 // TimeFact returns d as a text. If the text given means the same, such as "60s" for "1m0s", it returns that text. 0 is unknown.

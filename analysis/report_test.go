@@ -216,7 +216,7 @@ func TestReportTellsTwoSessionsApart(t *testing.T) {
 		}
 	}
 	_, page := reportOn(t, "./before", "./after")
-	for _, want := range []string{"payload=256 ./before</option>", "payload=256 ./after</option>", "./after: unknown", " with PGO, "} {
+	for _, want := range []string{"payload=256 ./before</option>", "payload=256 ./after</option>", " with PGO, "} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page lacks %q", want)
 		}

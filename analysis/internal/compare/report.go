@@ -214,7 +214,9 @@ func describeBuildsAndHosts(all []bycase.MeasuredCase) []string {
 		if c.Build.Go != "" {
 			goVersions = append(goVersions, c.Build.Go)
 		}
-		quicVersions = append(quicVersions, "quic-go "+optional.Text(c.Build.QuicGo))
+		if c.UsesQUIC() && c.Build.QuicGo != nil {
+			quicVersions = append(quicVersions, "quic-go "+*c.Build.QuicGo)
+		}
 	}
 	var phrases []string
 	for _, values := range [][]string{builds, hosts, goVersions, quicVersions} {

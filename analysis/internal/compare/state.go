@@ -2,13 +2,13 @@ package compare
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"felix/internal/judge/bycase"
 	"felix/internal/small/optional"
+	"felix/internal/small/phrase"
 )
 
 // State identifies the version of the software that a cell of benchmark results was measured on. A
@@ -29,22 +29,20 @@ func (s State) String() string {
 		sourceIDLen = 9
 		binaryIDLen = 12
 	)
-	commit := shortID(s.Commit, sourceIDLen)
-	if s.Dirty {
-		commit += "-DIRTY"
+	var words []string
+	add := func(name, id string, length int, suffix string) {
+		if id != "" {
+			words = append(words, name+" "+id[:min(len(id), length)]+suffix)
+		}
 	}
-	tree := shortID(s.Tree, sourceIDLen)
-	binary := shortID(s.Binary, binaryIDLen)
-	build := fmt.Sprintf("commit %s tree %s binary %s", commit, tree, binary)
+	add("commit", s.Commit, sourceIDLen, phrase.Either(s.Dirty, "-DIRTY", ""))
+	add("tree", s.Tree, sourceIDLen, "")
+	add("binary", s.Binary, binaryIDLen, "")
+	build := cmp.Or(strings.Join(words, " "), "an unknown build")
 	if s.Arm == "" {
 		return build
 	}
 	return "arm " + s.Arm + ", " + build
-}
-
-// shortID returns the first n characters of id, or "unknown" if id is empty.
-func shortID(id string, n int) string {
-	return cmp.Or(id[:min(len(id), n)], "unknown")
 }
 
 // Matches reports whether word selects the state: whether it is the arm, or a prefix of one of the IDs.

@@ -52,7 +52,7 @@ func (sr *Report) addChanges(p *Page) error {
 	if sr.comparesTwoVersions() && len(sr.comparisons[0].LargestChanges()) > 0 && len(changes.Cases) > 0 {
 		if settings := changes.Cases[0].ChangedSettings(); len(settings) > 0 { // they need not be the cause
 			const mostSettings = 4
-			p.Top = slices.Insert(p.Top, 1, doc.Block(doc.Facts{{Label: "in head", Text: strings.Join(phrase.FirstFew(settings, mostSettings), ", ")}}))
+			sr.inHead = doc.Facts{{Label: "in head", Text: strings.Join(phrase.FirstFew(settings, mostSettings), ", ")}}
 		}
 	}
 	p.Explanation.Title = "What changed, and why"

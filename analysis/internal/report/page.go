@@ -37,8 +37,6 @@ type Page struct {
 
 	Bottleneck []string // sentences; only for a single case or a capacity
 
-	Scope []Fact // the commits that are compared
-
 	Effects []template.HTML // what the factors of a grid do to each figure
 
 	// The sections between the summary and the results table.
@@ -61,6 +59,7 @@ type Page struct {
 	// The end of the page says how the results were measured.
 	Facts   []Fact // the test setup
 	Command string // shell command that reruns the session
+	Needs   string // what it needs in an empty directory; may be empty
 	Notes   []string
 
 	// Records reads the records of the trials, most important first. Write embeds those that it has room for.

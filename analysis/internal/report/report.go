@@ -18,6 +18,7 @@ import (
 	"felix/internal/judge/gate"
 	"felix/internal/judge/suspect"
 	"felix/internal/record/store"
+	"felix/internal/show/doc"
 	"felix/internal/small/phrase"
 )
 
@@ -34,6 +35,7 @@ type Report struct {
 	comparisons []*compare.Comparison
 
 	result        gate.Result            // nil unless the report is of a gate; addVerdict sets it
+	inHead        doc.Facts              // the settings that have changed between two versions; addChanges sets it
 	investigation *suspect.Investigation // nil unless the report is of one
 }
 
@@ -249,6 +251,7 @@ func (sr *Report) addSummary(p *Page, pictures []chart.Picture, say load.Say) er
 		say("the limits are not shown: %v", err)
 	}
 	sr.addOutages(p)
+	sr.addSubject(p)
 	sr.warnOfUnvaried(p)
 	for i := range p.Figures {
 		p.Figures[i].Case = sr.ownPart(p.Figures[i].Case)

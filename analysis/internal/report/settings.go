@@ -1,12 +1,14 @@
 package report
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
 
 	"felix/internal/judge/bycase"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 )
 
@@ -47,7 +49,8 @@ func (c *changedSettings) addSection(section string, settings map[string]runreco
 	for _, key := range slices.Sorted(maps.Keys(settings)) {
 		text := section + "." + key + "=" + bycase.ValueText(settings[key].Value)
 		switch from := settings[key].From; {
-		case from == "default", from == "case", from == "trial": // the last two only give the workload and the addresses
+		case from == "default", from == "unknown", from == "case", from == "trial": // the last two only give the workload and the addresses
+		case settings[key].Reported(): // see serverFacts
 		case strings.HasPrefix(from, "policy "):
 			c.byPolicy[from] = append(c.byPolicy[from], text)
 		default:
@@ -63,4 +66,25 @@ func (c *changedSettings) facts() []Fact {
 		facts = append(facts, Fact{Name: "Settings of " + policy, Value: join(c.byPolicy[policy])})
 	}
 	return append(facts, Fact{Name: "Changed in the server", Value: join(c.byBench)})
+}
+
+// serverFacts gives each server with its version and the settings that it has reported. Several go by their sides or cases.
+func (sr *Report) serverFacts() (facts []Fact) {
+	const mostNames = 3
+	var texts []string
+	names, rows := map[string][]string{}, sr.rowNames()
+	for i, c := range sr.cells() {
+		text := optional.OrZero(c.Versions.Server)
+		if len(c.Reported) > 0 {
+			text = cmp.Or(text, c.System()) + " reports " + strings.Join(c.Reported, " ")
+		}
+		if text != "" {
+			texts, names[text] = append(texts, text), append(names[text], cmp.Or(c.Arm, rows[i]))
+		}
+	}
+	for _, text := range phrase.Distinct(texts) {
+		whose := " of " + strings.Join(phrase.FirstFew(phrase.Distinct(names[text]), mostNames), ", ")
+		facts = append(facts, Fact{Name: "Server" + phrase.Either(len(names) > 1, whose, ""), Value: text})
+	}
+	return facts
 }

@@ -34,19 +34,21 @@ func (sr *Report) addSetup(p *Page) error {
 		{Name: "Label", Value: strings.Join(labels, "; ")},
 		{Name: "Commit of the server", Value: strings.Join(commits, "; ")},
 		{Name: "Machine", Value: sr.joinDistinct(func(c *bycase.MeasuredCase) string { return c.HostName })},
-		{Name: "Commit", Value: sr.joinDistinct(commitText)},
+		{Name: "Commit", Value: sr.commitsText()},
 		{Name: "Built with", Value: sr.joinDistinct(toolchainText)},
-		{Name: "Server", Value: sr.joinDistinct(func(c *bycase.MeasuredCase) string { return optional.OrZero(c.Versions.Server) })},
+	}
+	items = append(items, sr.serverFacts()...)
+	items = append(items, []Fact{
 		{Name: "Client library", Value: sr.joinDistinct(func(c *bycase.MeasuredCase) string { return optional.OrZero(c.Versions.Client) })},
 		{Name: "Environment", Value: sr.joinDistinct(environmentText)},
 		{Name: "Trials", Value: trialsPerCellText(sr.sessions[0].Session)},
-	}
+	}...)
 	for _, item := range slices.Concat(items, settings, sr.namedLevels()) {
 		if item.Value != "" {
 			p.Facts = append(p.Facts, item)
 		}
 	}
-	p.Command = sr.commandLines()
+	sr.addRepeat(p)
 	return nil
 }
 
@@ -61,6 +63,12 @@ func (sr *Report) joinDistinct(textOf func(*bycase.MeasuredCase) string) string 
 		}
 	}
 	return strings.Join(texts, "; ")
+}
+
+// commitsText returns "" if no commit is known.
+func (sr *Report) commitsText() string {
+	commits := sr.joinDistinct(func(c *bycase.MeasuredCase) string { return optional.OrZero(c.Build.Commit) })
+	return phrase.Either(commits == "", "", sr.joinDistinct(commitText))
 }
 
 // commitText describes the commit that a cell measured. In a comparison, the name of the side comes
@@ -78,6 +86,9 @@ func commitText(c *bycase.MeasuredCase) string {
 
 func toolchainText(c *bycase.MeasuredCase) string {
 	compiler := c.Build.Go + phrase.Either(c.Build.PGO, " with PGO", "")
+	if !c.UsesQUIC() {
+		return compiler
+	}
 	return strings.TrimSuffix(compiler+", quic-go "+optional.OrZero(c.Build.QuicGo), ", quic-go ") // either may be unknown
 }
 
@@ -92,17 +103,4 @@ func trialsPerCellText(s *store.Session) string {
 	}
 	most := phrase.Either(s.Grid != nil && s.Grid.Adaptive, "up to %d pairs for each change", "%d of each case")
 	return fmt.Sprintf(most, *s.Trials) + ", each in a fresh process"
-}
-
-// commandLines returns the shell commands that started the sessions, one per line.
-func (sr *Report) commandLines() string {
-	var lines []string
-	for _, s := range sr.sessions {
-		for _, member := range s.Session.Members() {
-			if len(member.Command) > 0 {
-				lines = append(lines, phrase.Shell(member.Command...))
-			}
-		}
-	}
-	return strings.TrimSpace(strings.Join(lines, "\n"))
 }

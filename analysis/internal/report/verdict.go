@@ -119,7 +119,7 @@ func (sr *Report) addABVerdict(p *Page, say load.Say) error {
 	)
 	result, err := input.Judge(noResultsDir, sr.sessions[0].Session.Dir, savedGate, say)
 	if err == nil {
-		sr.result, p.Scope = result, sr.commitsOfArms()
+		sr.result = result
 		p.setTop(verdicts.Of(result))
 		if t, ok := result.(gate.TwoArms); ok && t.Outcome == verdict.Fail && !t.SystemsDiffer { // two systems are only compared
 			p.Failure = &Failure{}

@@ -17,9 +17,14 @@ type Plan struct {
 	Brief bool // the trials are about to begin: a line is cut off, and not wrapped, and the last one names the session
 }
 
+// margin is as wide as a label.
+const margin = "           "
+
+// Room returns how many characters fit behind a label.
+func (p Plan) Room() int { return display.Width() - len(margin) }
+
 // Line writes one fact.
 func (p Plan) Line(label, format string, args ...any) {
-	const margin = "           "
 	text := secret.Hide(fmt.Sprintf("%-10s %s", label, fmt.Sprintf(format, args...)))
 	if p.Brief {
 		fmt.Fprintln(p, phrase.Cut(text, display.Width()))

@@ -93,6 +93,9 @@ func (c *MeasuredCase) System() string {
 	return c.Case.System.String()
 }
 
+// UsesQUIC reports whether the version of quic-go has a part in the figures.
+func (c *MeasuredCase) UsesQUIC() bool { return c.Case.System == workload.SystemFelix }
+
 // Levels returns the level of every factor of the case: first all of workload.Factors, with "" for those that
 // are not set; then what only the key knows, which are run sizes and the factors of newer releases; then the settings.
 func (c *MeasuredCase) Levels() casekey.Key {

@@ -55,18 +55,31 @@ func PlainNames(keys []string) map[string]string {
 
 // Describe says in plain words all that sets a resolved case apart from the defaults, as "batches of 64 x 4 KiB, 10 subscribers".
 func Describe(c workload.Case) string {
-	size := plainSize(strconv.Itoa(c.Payload))
-	shape := phrase.Either(c.Lone, "lone messages of ", "messages of ") + size
-	if c.Batch > 1 {
-		shape = fmt.Sprintf("batches of %d x %s", c.Batch, size)
-	}
-	rest := WithoutDerived(c, casekey.ParseKey(c.Key())).Without("payload", "batch", "system")
+	shape, rest := shapeOf(c)
 	if c.Topology == workload.TopologyExternal {
 		rest, shape = rest.Without("topology"), shape+" to a running "+c.System.String()
 	} else if c.System != workload.SystemFelix {
 		shape += " to " + c.System.String()
 	}
 	return joinParts(append([]string{shape}, plainTerms(rest)...))
+}
+
+// DescribeLoad is Describe without the system, the settings, and the given factors.
+func DescribeLoad(c workload.Case, without ...string) string {
+	shape, rest := shapeOf(c)
+	return joinParts(append([]string{shape}, plainTerms(rest.Without(without...).Except(func(t casekey.Term) bool {
+		return workload.FindFactor(t.Factor) == nil || t.Factor == "topology" && c.Topology == workload.TopologyExternal
+	}))...))
+}
+
+// shapeOf words the size of the messages and batches, and returns the other terms but the system.
+func shapeOf(c workload.Case) (shape string, rest casekey.Key) {
+	size := plainSize(strconv.Itoa(c.Payload))
+	shape = phrase.Either(c.Lone, "lone messages of ", "messages of ") + size
+	if c.Batch > 1 {
+		shape = fmt.Sprintf("batches of %d x %s", c.Batch, size)
+	}
+	return shape, WithoutDerived(c, casekey.ParseKey(c.Key())).Without("payload", "batch", "system")
 }
 
 // WithoutDerived drops those terms of a resolved case that need no flag, because they follow from its other levels.

@@ -140,7 +140,7 @@ func circumstances(c *bycase.MeasuredCase, otherSystems bool) casekey.Key {
 		{Factor: "tree", Level: abbreviate(c.Build.TreeDigest, sourceIDLen)},
 		{Factor: "binary", Level: abbreviate(c.Build.BinarySHA256, binaryIDLen)},
 		{Factor: "go", Level: c.Build.Go},
-		{Factor: "quic-go", Level: abbreviate(c.Build.QuicGo, versionLen)},
+		{Factor: quicFactor, Level: abbreviate(c.Build.QuicGo, versionLen)},
 		{Factor: "built", Level: strings.Join(built, "+")},
 		{Factor: "host", Level: host},
 		delivery,
@@ -148,11 +148,13 @@ func circumstances(c *bycase.MeasuredCase, otherSystems bool) casekey.Key {
 	}, casekey.KeyOf(c.OtherEnv())...)
 }
 
+const quicFactor, unknownLevel = "quic-go", "?"
+
 // abbreviate returns the first n characters of text, or "?" if text is nil or empty.
 func abbreviate(text *string, n int) string {
 	switch {
 	case text == nil || *text == "":
-		return "?"
+		return unknownLevel
 	case len(*text) > n:
 		return (*text)[:n]
 	}

@@ -139,10 +139,12 @@ func (t Table) writeConclusion(p *display.Document, common []bycase.Mark, differ
 func (t Table) writeShared(p *display.Document, shared []factor) {
 	var ofCase casekey.Key
 	var otherItems []string
+	usesQUIC := slices.ContainsFunc(t.Cases, func(c bycase.MeasuredCase) bool { return c.UsesQUIC() })
 	for _, f := range shared {
 		level := f.levelOf(&t.Cases[0])
 		switch {
 		case level == f.usual: // not worth mentioning
+		case level == unknownLevel, f.name == quicFactor && !usesQUIC:
 		case f.describesCase:
 			ofCase = ofCase.With(f.name, level)
 		default:

@@ -368,3 +368,15 @@ func TestProvisosStandInTheFirstLineAndTheRow(t *testing.T) {
 		t.Errorf("the drops are hidden:\n%s", &b)
 	}
 }
+
+func TestTableLeavesOutWhatDoesNotApply(t *testing.T) {
+	r := casetest.Latency(workload.Case{System: workload.SystemNATS}, 100)
+	r.Build.Commit, r.Build.QuicGo = nil, to("v0.67.0")
+	var b strings.Builder
+	if err := (table.Table{Cases: bycase.Group([]*runrecord.Record{r})}).Write(&b); err != nil {
+		t.Fatal(err)
+	}
+	if got := b.String(); !strings.Contains(got, "measured:") || strings.Contains(got, "commit") || strings.Contains(got, "quic-go") {
+		t.Errorf("want the circumstances without commit and quic-go:\n%s", got)
+	}
+}

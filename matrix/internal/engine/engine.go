@@ -12,6 +12,7 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
 	"felix/internal/small/phrase"
+	"felix/internal/small/secret"
 	"felix/matrix/internal/cmd"
 )
 
@@ -145,8 +146,9 @@ func (x *Engine) WriteBriefPlan(p experiment.Policy) {
 	case x.Kind == gate.KindRank || x.Arms.ManyArms():
 		plan.Line("sides", "%s", phrase.List(phrase.Each(x.Arms, func(a *Arm) string { return a.Name })))
 	default:
-		plan.Line("base", "%s", x.Arms[0].Text())
-		plan.Line("head", "%s", x.Arms.Head().Text())
+		base, head := keepingDifference(secret.Hide(x.Arms[0].Text()), secret.Hide(x.Arms.Head().Text()), plan.Room())
+		plan.Line("base", "%s", base)
+		plan.Line("head", "%s", head)
 	}
 	plan.Outlook(x.Experiment, p)
 }

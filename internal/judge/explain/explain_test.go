@@ -87,17 +87,17 @@ func text(t *testing.T, x *explain.Explanation) string {
 	return strings.NewReplacer("\\\n"+strings.Repeat(" ", 13), "", "\n"+strings.Repeat(" ", 11), " ", "\\\n", "").Replace(b.String()) // unwrapped
 }
 
-// A stage that takes longer must come first, whatever the noise. The explanation must say whether the broker computes or
-// waits there.
+// A stage that takes longer must come first, whatever the noise. The explanation must show a rise of the broker's CPU time
+// only if it computes there.
 func TestLongerStage(t *testing.T) {
 	for _, tt := range []struct {
-		stage string
-		us    float64
-		says  string
+		stage    string
+		us       float64
+		computes bool
 	}{
-		{"broker ingress", 60, "on-CPU time: the CPU time of the process broker"},
-		{"broker write", 100, "it waits there and does not compute"},
-		{"network out", 200, "network out takes"},
+		{"broker ingress", 60, true},
+		{"broker write", 100, false},
+		{"network out", 200, false},
 	} {
 		m := newMachine(1)
 		all := pairs(20, func() *runrecord.Record { return m.latency(nil) },
@@ -107,8 +107,8 @@ func TestLongerStage(t *testing.T) {
 		if !c.Certain() || len(c.Where) == 0 || c.Where[0].At != tt.stage || c.Where[0].Delta < explain.Number(0.9*tt.us) {
 			t.Errorf("%s + %v us: %+v", tt.stage, tt.us, c.Where)
 		}
-		if got := text(t, x); !strings.Contains(got, tt.says) {
-			t.Errorf("%s: want %q in:\n%s", tt.stage, tt.says, got)
+		if got := text(t, x); !strings.Contains(got, tt.stage+" takes") || strings.Contains(got, "broker: CPU time") != tt.computes {
+			t.Errorf("%s, computes %t:\n%s", tt.stage, tt.computes, got)
 		}
 		all.Base, all.Head = all.Head, all.Base // the other way round it takes shorter
 		if x := explain.Explain("base", "head", []explain.Trials{all}); x.Cases[0].Where[0].At != tt.stage || x.Cases[0].Where[0].Delta > 0 {

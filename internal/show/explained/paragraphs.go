@@ -90,7 +90,7 @@ func causeParagraphs(c *explain.Case) []Paragraph {
 	changed := slices.Concat(c.Where, c.Moved)
 	possiblyChanged := slices.Concat(changed, c.Unclear)
 	return []Paragraph{
-		{placeLabel, append(placeSentences(c), workOrWait(c)...)},
+		{placeLabel, placeSentences(c)},
 		{"busy", limitSentences(c)},
 		{"code", codeSentences(c)},
 		{"also", firstFew(furtherChanges(c), changeSentence)},

@@ -198,30 +198,9 @@ func peekCommand(flags, function, file string) string {
 	return fmt.Sprintf("go tool pprof %s-peek '^%s$' %s", flags, pattern, phrase.Shell(file))
 }
 
-// workOrWait says whether the extra time is spent computing or waiting. It returns nil if the measurements cannot tell.
-func workOrWait(c *explain.Case) []string {
-	switch spending, x := c.Spending(); spending {
-	case explain.OffCPU:
-		return []string{"it waits there and does not compute: the CPU time of the process " + x.At + " went " + medians(x)}
-	case explain.OnCPU:
-		return []string{"it is on-CPU time: the CPU time of the process " + x.At + " went " + medians(x)}
-	case explain.MoreWork:
-		return []string{"each byte takes more work, and the CPUs are as busy as before: " + medians(x)}
-	case explain.Idle:
-		return []string{"something is waiting: the busy CPUs went " + medians(x)}
-	case explain.IdleAtEqualWork:
-		return []string{"something is waiting: the busy CPUs went " + medians(x) + ", with no significant rise in the work per byte"}
-	default:
-		return nil
-	}
-}
-
-// furtherChanges returns c.Moved, without the CPU time if another sentence already reports it.
+// furtherChanges returns c.Moved, without the server's CPU time if another sentence already reports it.
 func furtherChanges(c *explain.Case) []explain.Change {
-	_, reported := c.Spending()
-	return slices.DeleteFunc(slices.Clone(c.Moved), func(x explain.Change) bool {
-		return c.OnlyServersDiffer && x.IsServerCPU() || !c.Throughput && reported != nil && x.SamePlace(*reported)
-	})
+	return slices.DeleteFunc(slices.Clone(c.Moved), func(x explain.Change) bool { return c.OnlyServersDiffer && x.IsServerCPU() })
 }
 
 // serverSentence says how the server's CPU time changed. For example:

@@ -16,7 +16,7 @@ import (
 )
 
 // TestPlantedBottlenecks runs the plants in testdata/bottlenecks, which need an idle machine. No cause may be named wrongly, most
-// must be named, and removing one that is named must improve the result by a third. So must each advice that names a flag of ours.
+// must be named, and removing one that is named must improve the result by a third. So must each change of the case that it advises.
 func TestPlantedBottlenecks(t *testing.T) {
 	racetest.Only(t, racetest.Bottlenecks)
 	if os.Geteuid() != 0 {
@@ -78,7 +78,8 @@ func checkGain(t *testing.T, env []string, plant string, planted *runrecord.Reco
 
 func gainOf(with, without *runrecord.Record) float64 {
 	m := with.Case.RunKind().Metrics[0]
-	if with.Case.Slow.HasRate() { // the median is that of the other subscribers
+	// With --slow, the median is that of the other subscribers. More messages in flight are meant to raise the rate.
+	if with.Case.Slow.HasRate() || with.Case.Inflight != without.Case.Inflight {
 		m = runrecord.DeliveredBytesPerSec
 	}
 	if m.HigherIsBetter() {

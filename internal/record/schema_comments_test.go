@@ -41,7 +41,7 @@ type field struct {
 
 func readComments(t *testing.T) *comments {
 	m := &comments{t: t, texts: map[string]string{}, constants: map[string]string{}, values: map[string][]string{}}
-	for _, dir := range []string{"runrecord", "finding", "store", "../plan/workload", "../plan/levels"} {
+	for _, dir := range []string{"runrecord", "finding", "store", "../plan/advice", "../plan/workload", "../plan/levels"} {
 		m.readSource(filepath.Base(dir), dir+"/*.go")
 	}
 	m.visit(reflect.TypeFor[runrecord.Record](), "", 0)

@@ -23,7 +23,16 @@ func TestAdviceCanBeFollowed(t *testing.T) {
 			r.Env = map[string]string{"QUIC_GO_DISABLE_GSO": variable}
 		}
 	}
+	oneInFlight := func(r *runrecord.Record) {
+		r.Case.Load, r.Case.Rate, r.Case.Arrival = workload.LoadClosed, 0, workload.NewCase().Arrival
+	}
+	topFunction := func(name string) func(*runrecord.Record) {
+		return func(r *runrecord.Record) {
+			r.TopFunctions = &runrecord.TopFunctions{Samples: 5000, Functions: []runrecord.FunctionShare{{Name: name, Share: 0.9}}}
+		}
+	}
 	overflows := func(r *runrecord.Record) {
+		r.Case.Link.Rate = 50e6
 		r.Case.Link.Loss, r.Link.Up.DroppedQueue, r.Link.Up.DroppedLoss, r.Link.Down.DroppedLoss = 0, r.Link.Up.DroppedLoss, 0, 0
 	}
 	for _, tt := range []struct {
@@ -32,18 +41,26 @@ func TestAdviceCanBeFollowed(t *testing.T) {
 		want   string
 	}{
 		{"server-cpu/redis-burn", asRecorded, "--pprof cpu --broker-pprof perf --out DIR for a profile"},
+		{"server-cpu/mqtt-long-acl", topFunction("acl__check"), "less work in acl__check, which has 90 % of the profile"},
+		{"server-cpu/mqtt-long-acl", topFunction("[unknown in mosquitto]"), "a build of mosquitto with symbols, without which 90 % of the profile has no name"},
 		{"server-cpu/redis-burn", elsewhere, "a profiler on the server's machine"},
-		{"network-delay/felix-distance", asRecorded, "a shorter rtt in --link"},
-		{"network-loss/felix-loss", asRecorded, "less loss in --link, or more connections"},
-		{"network-loss/felix-loss", overflows, "a larger queue in --link, which overflows"},
-		{"network-packets/felix-no-gso", offBy("off", "false"), "segmentation offload (--transport-set gso=on, on Linux), or a larger MTU"},
+		{"network-delay/felix-distance", asRecorded, "--link rtt=1ms"},
+		{"network-delay/felix-distance", oneInFlight, "--inflight 16, for a higher rate at the same latency; or --link rtt=1ms"},
+		{"client-window/felix-stream-window", asRecorded, "--transport-set stream_recv_window=1MiB"},
+		{"client-window/jetstream-prefetch", asRecorded, "--system-set prefetch=160"},
+		{"clients/kafka-fetch-min", asRecorded, "the run without --system-set fetch_min"},
+		{"lead/nats-lead", asRecorded, "--lead 512KiB"},
+		{"server-warmup/kafka-cold", asRecorded, "--warmup 60s"},
+		{"network-loss/felix-loss", asRecorded, "--link rtt=10ms, without the loss; or --streams 4 --publishers 4 --pub-conns 4 --sub-conns 4"},
+		{"network-loss/felix-loss", overflows, "--link rtt=10ms,rate=50mbit,queue=1MiB, because the queue overflows; or --streams 4 --publishers 4 --pub-conns 4 --sub-conns 4"},
+		{"network-packets/felix-no-gso", offBy("off", "false"), "--transport-set gso=on"},
 		{"network-packets/felix-no-gso", offBy("auto", "true"), "segmentation offload: unset QUIC_GO_DISABLE_GSO"},
 		{"network-packets/felix-no-gso", offBy("on", "1"), "segmentation offload: unset QUIC_GO_DISABLE_GSO"},
-		{"network-packets/felix-no-gso", offBy("off", "true"), "segmentation offload: unset QUIC_GO_DISABLE_GSO, and use --transport-set gso=on"},
+		{"network-packets/felix-no-gso", offBy("off", "true"), "--transport-set gso=on, and unset QUIC_GO_DISABLE_GSO"},
 		{"network-packets/felix-no-gso", offBy("auto", ""), "a kernel and a network device with segmentation offload (Linux 5 or later), or a larger MTU"},
 		{"clients/probe-raw", asRecorded, "more CPUs and publishers"},
-		{"clients/probe-raw", func(r *runrecord.Record) { r.Activity.CPUs = 8 }, "more --procs"},
-		{"clients/probe-raw", func(r *runrecord.Record) { r.Rates.WindowNs, r.Case.Total = 1e7, new(int64(1000)) }, "a larger --total"},
+		{"clients/probe-raw", func(r *runrecord.Record) { r.Activity.CPUs = 8 }, "--procs 2"},
+		{"clients/probe-raw", func(r *runrecord.Record) { r.Rates.WindowNs, r.Case.Total = 1e7, new(int64(1000)) }, "the run without --total"},
 		{"clients/felix-slow-reader", asRecorded, "the run without --slow"},
 		{"clients/felix-stalled-reader", asRecorded, "the run without --stall"},
 	} {
@@ -61,7 +78,7 @@ func TestLargerBatchOnlyWherePublishesAreTheCost(t *testing.T) {
 		want          bool
 	}{{1, 1, true}, {3, 1, true}, {200, 1, false}, {1, 16, false}} {
 		r := recorded(t, "machine/mqtt-fanout")
-		r.Case.Fanout, r.Case.Batch = tt.fanout, tt.batch
+		r.Case.Fanout, r.Case.SubConns, r.Case.Batch = tt.fanout, tt.fanout, tt.batch
 		if try := bottleneckOf(r).Try; strings.Contains(try, "--batch") != tt.want {
 			t.Errorf("fanout %d, batch %d: try %s", tt.fanout, tt.batch, try)
 		}

@@ -218,9 +218,11 @@ func TestTwoLargeCausesAreBothNamed(t *testing.T) {
 	half, main := r.Rates.WindowNs/2, &r.Activity.Server.Threads[0]
 	r.Activity.Server.RunNs, main.RunNs, main.RunQueueNs = half, half, 0
 	r.Activity.Server.Waits = []runrecord.Wait{{Kind: waitfor.Disk, Call: "fsync", Ns: half, Looks: 100, Main: true, Threads: 1}}
+	r.Reported = []runrecord.ReportedNode{{Ns: r.Rates.WindowNs, ExpiryNs: half}}
 	want := []string{
 		"the server's disk: its main thread waits in fsync for 50 % of the time", "try appendfsync everysec, or a faster disk",
-		"also the server's CPU: its main thread computes for 50 % of the time; try --pprof cpu --broker-pprof perf --out DIR for a profile",
+		"also the server's CPU: it removes expired keys for 50 % of the time, by its own report; " +
+			"try lazyfree-lazy-expire yes for large keys, or fewer keys that expire at once",
 	}
 	if diff := cmp.Diff(want, bottleneckOf(r).Lines()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

@@ -16,7 +16,7 @@ func FileWrites(trials ...*runrecord.Record) string {
 	for _, r := range trials {
 		if written := optional.OrZero(optional.OrZero(r.Activity).Server).WrittenBytes; written != nil && writesStandOut(r, *written) {
 			bytes, payloads = append(bytes, float64(*written)), append(payloads, float64(r.Rates.RunBytes))
-			perSec = append(perSec, Of(r).perSec(*written))
+			perSec = append(perSec, length(r.Rates.WindowNs).perSec(*written))
 		}
 	}
 	if len(bytes) == 0 {
@@ -38,5 +38,5 @@ func writesStandOut(r *runrecord.Record, bytes int64) bool {
 		storedBytes = copies * (r.Rates.RunBytes + envelopeBytes*r.Counts.Published) * int64(max(1, optional.OrZero(r.ServerSet).Nodes))
 	}
 	beyond := bytes - storedBytes
-	return r.Rates.WindowNs > 0 && beyond >= leastBytes && Of(r).perSec(beyond) >= leastPerSec
+	return r.Rates.WindowNs > 0 && beyond >= leastBytes && length(r.Rates.WindowNs).perSec(beyond) >= leastPerSec
 }

@@ -3,6 +3,8 @@ package causes
 import (
 	"slices"
 
+	"felix/internal/plan/advice"
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
@@ -11,48 +13,45 @@ import (
 // A subscriber that the run holds back fills every queue and window before it, as a slow server or a slow link would.
 
 // holdsSubscribers reports whether the case keeps any subscriber from reading at full speed.
-func (t *Signals) holdsSubscribers() bool { return len(t.Case.Slow)+len(t.Case.Stall) > 0 }
+func holdsSubscribers(c *workload.Case) bool { return len(c.Slow)+len(c.Stall) > 0 }
+
+// about reports whether a rate is as near to a limit as the start and the end of a load let it come.
+func about(rate, limit float64) bool {
+	return limit > 0 && rate >= usedUp*limit && rate*usedUp <= limit
+}
 
 // slowSubscribers names a rate in --slow that has made the result.
-func slowSubscribers(t *Signals) *evidence {
-	for _, slow := range t.Case.Slow {
-		atLimit := func(bytesPerSec float64) bool {
-			share := bytesPerSec / float64(slow.BytesPerSec)
-			return share >= usedUp && share <= 1/usedUp
-		}
+func slowSubscribers(res result, r *runrecord.Record, rates boundedRates) *evidence {
+	c := &r.Case.Case
+	for _, slow := range c.Slow {
+		limit := float64(slow.BytesPerSec)
 		// Where nothing is dropped, the slowest subscriber sets the rate of all.
-		setsAll := t.ofRate && atLimit(optional.OrZero(t.Rates.DeliveredBytesPerSec)/float64(max(1, t.Case.Subscribers())))
-		lagsAlone := slices.ContainsFunc(t.Subscribers, func(s runrecord.Subscriber) bool {
-			return atLimit(t.perSec(s.Delivered*int64(t.Case.MessageBytes()))/float64(t.Case.Members())) && t.lagMadeResult(&s)
+		setsAll := res.ofRate && about(optional.OrZero(r.Rates.DeliveredBytesPerSec)/float64(max(1, c.Subscribers())), limit)
+		// Otherwise its queue may be why a paced load fell behind, or have the median latency.
+		lagsAlone := rates.onlySubscribersLag(c) && slices.ContainsFunc(r.Subscribers, func(s runrecord.Subscriber) bool {
+			madeResult := res.ofRate || res.medianNs >= most*float64(optional.OrZero(s.P50Ns))
+			return s.Lost > 0 && madeResult && about(res.perSec(s.Delivered*int64(c.MessageBytes()))/float64(c.Members()), limit)
 		})
 		if setsAll || lagsAlone {
-			return seen("the run without --slow", "--slow lets a subscriber read %s MB/s", phrase.InMB(float64(slow.BytesPerSec)))
+			return seen("--slow lets a subscriber read %s MB/s", phrase.InMB(limit)).advising(advice.Without("slow"))
 		}
 	}
 	return nil
 }
 
-// lagMadeResult reports whether the queue of one subscriber is why a paced load fell behind, or has its median latency.
-func (t *Signals) lagMadeResult(s *runrecord.Subscriber) bool {
-	ownNs := float64(optional.OrZero(s.P50Ns))
-	return !t.Case.MeasuresRate() && t.publishersKeptUp() && s.Lost > 0 && (t.ofRate || t.medianNs >= most*ownNs)
-}
-
-func (t *Signals) publishersKeptUp() bool { return t.boundedRate(false) == 0 }
-
 // stalledSubscribers names --stall if it has held all subscribers up for much of the run, or if only they have fallen behind.
-func stalledSubscribers(t *Signals) *evidence {
+func stalledSubscribers(res result, span Span, episodes []runrecord.Episode, onlyTheyLag bool) *evidence {
 	var share float64
-	for i := range t.Episodes {
-		e := &t.Episodes[i]
+	for i := range episodes {
+		e := &episodes[i]
 		hit := optional.OrZero(e.Hit)
 		heldAll := hit.Count == hit.Of || float64(optional.OrZero(hit.OthersMaxNs)) >= most*float64(e.DurationNs)
-		if e.Evidence.Planned == "--stall" && (heldAll || !t.Case.MeasuresRate() && t.publishersKeptUp()) {
-			share += t.share(t.span.Overlap(Span{e.AtNs, e.AtNs + e.DurationNs}))
+		if e.Evidence.Planned == "--stall" && (heldAll || onlyTheyLag) {
+			share += res.share(span.Overlap(Span{e.AtNs, e.AtNs + e.DurationNs}))
 		}
 	}
-	if !t.explains(share * t.ns) {
+	if !res.explains(share) {
 		return nil
 	}
-	return seen("the run without --stall", "--stall holds messages up for %s of the time", percent(share))
+	return seen("--stall holds messages up for %s of the time", percent(share)).advising(advice.Without("stall"))
 }

@@ -3,107 +3,104 @@ package causes
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
+	"felix/internal/plan/advice"
 	"felix/internal/plan/workload"
-	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 )
 
 // These rules are about a machine whose CPUs are used up, although no single program is at its limit.
 
-func emulatorCPU(t *Signals) *evidence {
-	all, _ := t.usedTogether()
-	if own := t.cpusOf(runrecord.LinkProcess); t.machineFull() && own >= worthAThird*all {
-		return seen("a real network, or more CPUs", "it uses %.2f of this machine's %s", own, phrase.Count(t.cpus, "CPU"))
+func emulatorCPU(m machine, cpus float64) *evidence {
+	if !m.full() || cpus < worthAThird*m.used {
+		return nil
 	}
-	return nil
+	return seen("it uses %.2f of this machine's %s", cpus, phrase.Count(m.cpus, "CPU")).saying("a real network, or more CPUs")
 }
 
 // machineCPU says who uses the CPUs, and for what.
-func machineCPU(t *Signals) *evidence {
-	all, _ := t.usedTogether()
-	ofAll, try := phrase.Count(t.cpus, "CPU"), "the clients on another machine"
-	var figures string
-	switch s, c := t.server, t.clients; {
-	case !t.machineFull(), t.clientsApart(), s.compiling >= worthAThird*all: // compilers fill CPUs that the load leaves free
+func machineCPU(res result, c *workload.Case, cpu loads, conns senders, profile string) *evidence {
+	s, all, ofAll := cpu.server, cpu.machine.used, phrase.Count(cpu.machine.cpus, "CPU")
+	switch {
+	case !cpu.machine.full(), cpu.clientsApart, s.compiling >= worthAThird*all: // compilers fill CPUs that the load leaves free
 		return nil
-	case t.inProcess():
-		figures, try = fmt.Sprintf("server and clients use %.2f of its %s", all, ofAll), "more CPUs"
-	case !hasServer(t.Record):
-		figures, try = fmt.Sprintf("publishers and subscribers use %.2f of its %s", all, ofAll), "more CPUs"
-	case s.seen() && c.seen():
-		own := t.share(t.activity.Server.RunNs) // with its relays
-		figures = fmt.Sprintf("of its %s, the server uses %.2f (%s in the kernel) and the bench %.2f (%s)",
-			ofAll, own, percent(t.kernelShare(s)), all-own, percent(t.kernelShare(c)))
-		if len(t.relays) > 0 {
-			figures += t.relaysText() + " of the server's part"
-		}
-		if all-own < worthAThird*all {
-			try = "more CPUs, or " + t.profileFlags()
-		}
-		if sends := cmp.Or(t.smallSends(s), t.smallSends(c)); sends != "" {
-			figures, try = figures+"; "+sends, largerBatchOr+try
-		}
-	default:
+	case inProcess(c):
+		return seen("server and clients use %.2f of its %s", all, ofAll).saying("more CPUs")
+	case !hasServer(c):
+		return seen("publishers and subscribers use %.2f of its %s", all, ofAll).saying("more CPUs")
+	case !s.seen() || !cpu.clients.seen():
 		return nil
 	}
-	return seen(try, "%s", figures)
+	bench := all - cpu.serverSide
+	e := seen("of its %s, the server uses %.2f (%s in the kernel) and the bench %.2f (%s)",
+		ofAll, cpu.serverSide, percent(s.inKernel), bench, percent(cpu.clients.inKernel))
+	e.saying(phrase.Either(bench < worthAThird*all, "more CPUs, or "+profile, "the clients on another machine"))
+	if len(cpu.relays) > 0 {
+		e.figures += relaysText(cpu.relays) + " of the server's part"
+	}
+	if sends := cmp.Or(smallSends(res, c, conns, s), smallSends(res, c, conns, cpu.clients)); sends != "" {
+		e.figures, e.try = e.figures+"; "+sends, advice.Advice{largerBatch(c), e.try[0]}
+	}
+	return e
 }
 
-const largerBatchOr = "a larger --batch, or "
+func largerBatch(c *workload.Case) advice.Way { return advice.Set("batch", ample*c.Batch) }
 
 // smallSends says how little the busiest publisher hands to the kernel at once, if a larger batch would save p much of its time.
 // Otherwise it returns "".
-func (t *Signals) smallSends(p program) string {
+func smallSends(res result, c *workload.Case, conns senders, p program) string {
 	const plenty = 4096 // bytes, beyond which more save little
 	// Only Felix delivers a batch as one. Elsewhere a batch saves sends of the publishers, and none of those to the subscribers.
-	publishesMatter := t.Case.System == workload.SystemFelix || 1/float64(1+t.Case.Fanout) >= worthAThird
-	if !t.ofRate || !publishesMatter || t.Case.Batch*t.Case.MessageBytes() >= plenty || t.kernelShare(p) < goodPart {
+	publishesMatter := c.System == workload.SystemFelix || 1/float64(1+c.Fanout) >= worthAThird
+	i := slices.IndexFunc(conns, func(s sender) bool { return s.Role != roleServer })
+	if i < 0 || !res.ofRate || !publishesMatter || c.Batch*c.MessageBytes() >= plenty || p.inKernel < goodPart {
 		return ""
 	}
-	for _, s := range t.senders {
-		if s.Role == roleServer {
-			continue
-		}
-		bytes, each := ratio(s.BytesSent, s.sent), "segment"
-		if s.TCP == nil {
-			bytes, each = ratio(s.BytesSent, optional.OrZero(s.SendCalls)), "send call"
-		}
-		if bytes < plenty {
-			return fmt.Sprintf("our publishers send %.0f B with each %s", bytes, each)
-		}
-		break
+	s := &conns[i]
+	bytes, each := ratio(s.BytesSent, s.sent), "segment"
+	if s.TCP == nil {
+		bytes, each = ratio(s.BytesSent, optional.OrZero(s.SendCalls)), "send call"
 	}
-	return ""
+	return phrase.Either(bytes < plenty, fmt.Sprintf("our publishers send %.0f B with each %s", bytes, each), "")
 }
 
 const othersAdvice = "a quiet machine"
 
-func otherPrograms(t *Signals) *evidence {
+// otherPrograms tries the two rules below on each machine. An unseen server would be one of those programs, and under a quota
+// threads wait for a CPU anyway.
+func (t *stretch) otherPrograms() *evidence {
 	for _, m := range t.machines() {
-		if e := t.otherProgramsOn(m); e != nil {
+		e := stolenCPUs(m, t.where(m))
+		if e == nil && t.loads.server.seen() && t.throttled < negligible {
+			e = takenCPUs(m, t.loads.softirq, t.where(m), optional.OrZero(hostAt(t.Record, m.index).Noise).Busiest)
+		}
+		if e != nil {
 			return e
 		}
 	}
 	return nil
 }
 
-// otherProgramsOn needs the server in sight, which would otherwise be one of them.
-func (t *Signals) otherProgramsOn(m machine) *evidence {
-	if m.steal >= goodPart {
-		return seen(othersAdvice, "other virtual machines take %s of the CPU time%s", percent(m.steal), t.where(m))
-	}
-	// The kernel's threads that carry our packets pass for other programs where they are out of sight, as in a container.
-	notPackets := m.others
-	if packets := t.share(t.activity.SoftirqNs); m.index == here && packets >= goodPart {
-		notPackets = max(0, m.others-packets)
-	}
-	others := min(notPackets/float64(m.cpus), max(0, 1-m.share())) // the rest is on SMT siblings, where it keeps no thread waiting
-	if !t.server.seen() || t.throttled.rate >= negligible || others+m.steal < 2*negligible || m.queued < goodPart*m.used || m.used+m.queued < usedUp {
+func stolenCPUs(m machine, where string) *evidence {
+	if m.steal < goodPart {
 		return nil
 	}
-	busiest := optional.OrZero(t.hostAt(m.index).Noise).Busiest
-	return seen(othersAdvice, "they take %s of the CPU time%s%s, and the run lacks %.2f CPUs",
-		percent(others+m.steal), t.where(m), phrase.Either(busiest == "", "", ", "+busiest+" the most"), m.queued)
+	return seen("other virtual machines take %s of the CPU time%s", percent(m.steal), where).saying(othersAdvice)
+}
+
+// takenCPUs names other programs if the run wants at least one CPU, and would get a third more without them.
+func takenCPUs(m machine, softirq float64, where, busiest string) *evidence {
+	// The kernel's threads that carry our packets pass for other programs where they are out of sight, as in a container.
+	if m.index == here && softirq >= goodPart {
+		m.others = max(0, m.others-softirq)
+	}
+	// The rest is on SMT siblings, where it keeps no thread waiting.
+	taken := min(m.others/float64(m.cpus), max(0, 1-m.share())) + m.steal
+	if taken < 2*negligible || m.queued < goodPart*m.used || m.used+m.queued < usedUp {
+		return nil
+	}
+	return seen("they take %s of the CPU time%s%s, and the run lacks %.2f CPUs",
+		percent(taken), where, phrase.Either(busiest == "", "", ", "+busiest+" the most"), m.queued).saying(othersAdvice)
 }

@@ -4,7 +4,7 @@ import (
 	"iter"
 	"time"
 
-	"felix/internal/record/finding"
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 )
 
@@ -40,21 +40,28 @@ func ShareAtDelayedACK(counts iter.Seq2[int64, int64]) float64 {
 	return ratio(within, all)
 }
 
-func nagle(t *Signals) *evidence {
-	const try = "TCP_NODELAY in the server and in any proxy"
-	// Bytes also lie unsent while the path is down, which raises their mean and leaves the median latency alone.
-	pathWasDown := t.stalledBy(func(e *runrecord.Episode) bool { return e.Cause == runrecord.EpisodeNetwork }) > 0
-	for _, s := range t.senders {
+const nagleAdvice = "TCP_NODELAY in the server and in any proxy"
+
+// nagle names less than a segment that lies unsent for most of a latency, although no window holds it. Bytes also lie unsent while
+// the path is down, which raises their mean and leaves the median latency alone.
+func nagle(res result, c *workload.Case, conns senders, pathWasDown bool) *evidence {
+	if pathWasDown || c.Unpaced() || res.medianNs == 0 {
+		return nil
+	}
+	for _, s := range conns {
 		unsentNs := s.timeFor(s.tcp.NotSentMeanBytes)
-		free := !pathWasDown && max(s.byWindow, s.byCongestion) < negligible && !s.loses() && s.queuedNs() == 0
-		small := s.tcp.NotSentMeanBytes < s.tcp.MSSBytes && unsentNs >= float64(time.Millisecond)
-		if s.Role == roleServer && free && small && !t.Case.Unpaced() && t.medianNs > 0 && unsentNs >= most*t.medianNs {
-			return seen(try, "the server's socket holds small writes for %s", duration(min(unsentNs, t.meanNs)))
+		free := max(s.byWindow, s.byCongestion) < negligible && !s.loses() && s.queuedNs() == 0
+		if s.Role == roleServer && free && s.tcp.NotSentMeanBytes < s.tcp.MSSBytes && unsentNs >= max(float64(ms), most*res.medianNs) {
+			return seen("the server's socket holds small writes for %s", duration(min(unsentNs, res.meanNs))).saying(nagleAdvice)
 		}
 	}
-	// The times alone fit a server that sleeps for as long, so they count only if its sockets are out of sight.
-	if t.Has(finding.CodeNagle) && atDelayedACK(time.Duration(t.medianNs)) && !t.server.seen() {
-		return seen(try, "the latencies gather at %s, the time of a delayed ACK", duration(t.medianNs))
-	}
 	return nil
+}
+
+// nagleOutOfSight goes by the times alone. They also fit a server that sleeps for as long, so they count only if nothing else is seen.
+func nagleOutOfSight(res result, gathered bool, server program) *evidence {
+	if !gathered || !atDelayedACK(time.Duration(res.medianNs)) || server.seen() {
+		return nil
+	}
+	return seen("the latencies gather at %s, the time of a delayed ACK", duration(res.medianNs)).saying(nagleAdvice)
 }

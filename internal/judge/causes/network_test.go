@@ -16,7 +16,7 @@ func TestPacketsThatTheReceiverDrops(t *testing.T) {
 	const (
 		queue, window = runrecord.BottleneckReceiveQueue, runrecord.BottleneckNetworkWindow
 		gate          = "--transport-set recv_gate_bytes=60KiB, with which such packets wait in the socket"
-		shorter       = "more connections, or a shorter rtt in --link"
+		shorter       = "--streams 4 --publishers 4 --pub-conns 4 --sub-conns 4; or --link rtt=1ms"
 	)
 	lose := func(queue, kernel, path int64, warmup *runrecord.WarmupLosses) func(*record, *conn) {
 		return func(_ *record, c *conn) {

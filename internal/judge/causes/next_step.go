@@ -73,13 +73,10 @@ func NextStepForEpisodes(r *runrecord.Record) string {
 	return ToSeeServer(r)
 }
 
-// hasServer reports whether anything stands between the publishers and the subscribers.
-func hasServer(r *runrecord.Record) bool { return r.Case.Probe.Hops() > 1 }
-
 // investigation returns the command that tries the suspects on the case, or "" unless the bench has started Felix on this machine.
-func (t *Signals) investigation() string {
-	c := &t.Case.Case
-	if c.System != workload.SystemFelix || c.Probe != workload.ProbeNone || serverWasRunning(t.Record) || c.Topology == workload.TopologyCluster {
+func investigation(r *runrecord.Record) string {
+	c := &r.Case.Case
+	if c.System != workload.SystemFelix || c.Probe != workload.ProbeNone || serverWasRunning(r) || c.Topology == workload.TopologyCluster {
 		return ""
 	}
 	// The grid has a size and a batch of its own, so ours are named even if they are the defaults.

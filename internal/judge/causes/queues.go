@@ -23,9 +23,9 @@ func FullQueue(r *runrecord.Record, share float64) *runrecord.Checkpoint {
 }
 
 // fullQueueText continues the evidence with the place in Felix's broker before which the messages wait, if there is one.
-func (t *Signals) fullQueueText() string {
+func fullQueueText(r *runrecord.Record) string {
 	const firstOfBroker = 3
-	if q := FullQueue(t.Record, most); q != nil && q.Number >= firstOfBroker {
+	if q := FullQueue(r, most); q != nil && q.Number >= firstOfBroker {
 		return fmt.Sprintf("; the %s (%d) is full", q.Name, q.Number)
 	}
 	return ""
@@ -50,14 +50,15 @@ var Handovers = []Handover{
 	{"the broker's writers", "the connections to the subscribers, or the subscribers", "", roleServer},
 }
 
-// BlockedAt returns the share of the time for which the waiter of h was blocked. Several that wait at once make it more than 1.
-func (t *Signals) BlockedAt(h Handover) float64 {
-	countedNs := optional.Or(t.CostNs, t.Rates.WindowNs)
-	if i := slices.IndexFunc(t.Checkpoints, func(q runrecord.Checkpoint) bool { return q.Name == h.Queue }); i >= 0 {
-		return ratio(optional.OrZero(t.Checkpoints[i].BlockedNs), countedNs)
+// blockedAt returns the share of the time for which the waiter of h was blocked. Several that wait at once make it more than 1.
+func blockedAt(r *runrecord.Record, h Handover) float64 {
+	countedNs := optional.Or(r.CostNs, r.Rates.WindowNs)
+	if i := slices.IndexFunc(r.Checkpoints, func(q runrecord.Checkpoint) bool { return q.Name == h.Queue }); i >= 0 {
+		return ratio(optional.OrZero(r.Checkpoints[i].BlockedNs), countedNs)
 	}
-	if i := slices.IndexFunc(t.senders, func(s sender) bool { return s.Role == h.Writer }); i >= 0 {
-		return ratio(optional.OrZero(t.senders[i].WriteBlockedNs), countedNs)
+	conns := sendersOf(r, length(countedNs))
+	if i := slices.IndexFunc(conns, func(s sender) bool { return s.Role == h.Writer }); i >= 0 {
+		return ratio(optional.OrZero(conns[i].WriteBlockedNs), countedNs)
 	}
 	return 0
 }

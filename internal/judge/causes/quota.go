@@ -12,48 +12,55 @@ const (
 	quotaAdvice   = "a higher quota, or a cpuset in its place"
 )
 
-func stopped(t *Signals) *evidence {
-	if t.inProcess() || !t.frozen && !t.explains(t.stopped.excess) {
+func stopped(res result, share float64) *evidence {
+	if !res.explains(share) {
 		return nil
 	}
-	return seen(stoppedAdvice, "a signal, a debugger or a cgroup holds it for %s of the time", percent(t.stopped.rate))
+	return seen("a signal, a debugger or a cgroup holds it for %s of the time", percent(share)).saying(stoppedAdvice)
 }
 
-func announcedQuota(t *Signals) *evidence {
-	limits := optional.OrZero(t.ServerLimits)
-	share := ratio(limits.ThrottledNs, t.Rates.WindowNs)
-	if share == 0 || !t.explains(share*t.ns) {
+func announcedQuota(res result, share float64, setting string) *evidence {
+	if !res.explains(share) {
 		return nil
 	}
-	return seen("raising "+limits.ThrottledBy, "the server throttles our clients for %s of the time", percent(share))
+	return seen("the server throttles our clients for %s of the time", percent(share)).saying("raising " + setting)
 }
 
 // ServerQuota returns how the kernel has enforced a CPU quota of the server in the whole run. ok is false unless it had to.
-func (t *Signals) ServerQuota() (q runrecord.Throttling, ok bool) {
-	q = optional.OrZero(optional.OrZero(t.ServerSet).Throttling)
+func ServerQuota(r *runrecord.Record) (q runrecord.Throttling, ok bool) {
+	q = optional.OrZero(optional.OrZero(r.ServerSet).Throttling)
 	return q, q.Periods > 0
 }
 
-// bindingQuota returns the CPU quota, of the server or of the bench, that has stopped threads for longest in the whole run. The
-// kernel sums that time over the CPUs, so a few short stops of many threads can make it long. So it counts only if much of the
-// quota was used.
-func (t *Signals) bindingQuota() (whose string, q runrecord.Throttling) {
-	window := t.Rates.WindowNs
-	if ofServer, ok := t.ServerQuota(); ok && ratio(t.ServerSet.CPUNs, window) >= most*ofServer.LimitCores {
-		whose, q = "the server's", ofServer
-	}
-	if own := t.benchQuota(); own.Ns > q.Ns {
-		whose, q = "the bench's", own
-	}
-	return whose, q
+// quota is a limit of a cgroup on the CPU time.
+type quota struct {
+	runrecord.Throttling
+	whose string
 }
 
-func cpuQuota(t *Signals) *evidence {
-	whose, q := t.bindingQuota()
+// bindingQuota returns the CPU quota, of the server or of the bench on any machine, that has stopped threads for longest in the
+// whole run. The kernel sums that time over the CPUs, so a few short stops of many threads can make it long. So it counts only if
+// most of the quota was used.
+func bindingQuota(r *runrecord.Record) (q quota) {
+	consider := func(whose string, of runrecord.Throttling, usedNs int64) {
+		if of.Ns > q.Ns && ratio(usedNs, r.Rates.WindowNs) >= most*of.LimitCores {
+			q = quota{of, whose}
+		}
+	}
+	if ofServer, ok := ServerQuota(r); ok {
+		consider("the server's", ofServer, r.ServerSet.CPUNs)
+	}
+	for index := range max(1, len(r.Machines)) {
+		consider("the bench's", optional.OrZero(hostAt(r, index).Throttling), runNsOn(r.Activity, index))
+	}
+	return q
+}
+
+func cpuQuota(res result, throttled float64, q quota) *evidence {
 	// A quota can set the median even of a closed loop, in which a stop holds up only the batch under way.
-	stopsMostBatches := t.throttled.rate >= most && t.perSec(q.Periods) >= most*t.batchesPerSec && t.medianNs >= float64(LongWait)
-	if t.scope == stall && t.inProcess() || !t.explains(t.throttled.excess) && !stopsMostBatches {
+	stopsMostBatches := throttled >= most && res.perSec(q.Periods) >= most*res.batchesPerSec && res.medianNs >= float64(LongWait)
+	if !res.explains(throttled) && !stopsMostBatches {
 		return nil
 	}
-	return seen(quotaAdvice, "%s cgroup may use %.3g CPUs, and was throttled in %d periods", whose, q.LimitCores, q.Periods)
+	return seen("%s cgroup may use %.3g CPUs, and was throttled in %d periods", q.whose, q.LimitCores, q.Periods).saying(quotaAdvice)
 }

@@ -25,19 +25,21 @@ type machine struct {
 
 func (m machine) share() float64 { return m.used / float64(m.cpus) }
 
-// machineAt returns the machine with an index, once the programs have been read.
-func (t *Signals) machineAt(index int) machine {
-	m := machine{index: index, cpus: t.cpus, others: t.others.rate, steal: t.steal.rate}
+// full reports whether server and bench use the CPUs up, or nearly do and wait for each other.
+func (m machine) full() bool {
+	return m.share() >= usedUp || m.share() >= crowded && m.queued >= goodPart
+}
+
+// machineAt returns the machine with an index. The waits on this one are known once server and relays have been read.
+func (t *stretch) machineAt(index int) machine {
+	m := machine{index: index, cpus: max(1, t.activity.CPUs), others: t.others, steal: t.steal, used: t.share(runNsOn(&t.activity, index))}
 	if index == here {
-		m.used = t.share(runNsOn(&t.activity, here)) + t.cpusOf(runrecord.LinkProcess) + t.cpusOf(crowdProcess)
-		m.queued = t.server.queued
-		for _, r := range t.relays {
+		m.used, m.queued = m.used+t.loads.emulator+t.loads.crowd, t.loads.server.queued
+		for _, r := range t.loads.relays {
 			m.queued += r.queued
 		}
-	} else {
-		m.used = t.share(runNsOn(&t.activity, index))
 	}
-	for i := 0; i < len(t.activity.Clients) && !t.inProcess(); i++ {
+	for i := 0; i < len(t.activity.Clients) && !inProcess(&t.Case.Case); i++ {
 		if c := &t.activity.Clients[i]; c.Machine == index {
 			m.queued += t.share(c.RunQueueNs)
 			if index != here {
@@ -46,29 +48,29 @@ func (t *Signals) machineAt(index int) machine {
 		}
 	}
 	if index != here {
-		noise := optional.OrZero(t.hostAt(index).Noise)
+		noise := optional.OrZero(hostAt(t.Record, index).Noise)
 		m.others, m.steal = optional.OrZero(noise.OthersCPU)*float64(m.cpus), optional.OrZero(noise.Steal)
-		if !t.wholeRun() {
-			m.others = t.observed.sum(othersNsOn(index), t.span) / t.ns
+		if !t.fromStart() {
+			m.others = t.observed.sum(othersNsOn(index), t.span) / float64(t.length)
 		}
 	}
 	return m
 }
 
 // hostAt returns what the record has of a machine.
-func (t *Signals) hostAt(index int) runrecord.Host {
+func hostAt(r *runrecord.Record, index int) runrecord.Host {
 	switch {
 	case index == here:
-		return t.Host
-	case index >= len(t.Machines):
+		return r.Host
+	case index >= len(r.Machines):
 		return runrecord.Host{}
 	}
-	return t.Machines[index].Host
+	return r.Machines[index].Host
 }
 
 // machines returns those through which the messages pass, or may pass.
-func (t *Signals) machines() (all []machine) {
-	if t.server.seen() || !t.clientsApart() {
+func (t *stretch) machines() (all []machine) {
+	if t.loads.server.seen() || !t.loads.clientsApart {
 		all = append(all, t.machineAt(here))
 	}
 	for _, c := range t.activity.Clients {
@@ -79,47 +81,22 @@ func (t *Signals) machines() (all []machine) {
 	return all
 }
 
-// clientsApart reports whether all our clients are known to be on other machines.
-func (t *Signals) clientsApart() bool {
-	clients := t.activity.Clients
-	return len(clients) > 0 && !slices.ContainsFunc(clients, func(c runrecord.ProgramActivity) bool { return c.Machine == here })
-}
-
 // serverWasRunning reports whether the run has used a server that it has not started.
 func serverWasRunning(r *runrecord.Record) bool {
 	return r.Case.Topology == workload.TopologyExternal || len(r.Machines) > 0 && !slices.Contains(r.Machines[0].Processes, roleServer)
 }
 
 // where returns the words that tell a machine from the others, or "" if the run has only one.
-func (t *Signals) where(m machine) string {
+func (t *stretch) where(m machine) string {
 	switch {
 	case len(t.machines()) == 1 && m.index == here:
 		return ""
-	case m.index == here && t.server.seen():
+	case m.index == here && t.loads.server.seen():
 		return " on the server's machine"
 	case m.index < len(t.Machines):
 		return " on " + t.Machines[m.index].Name + ", where our clients run"
 	}
 	return " on our clients' machine"
-}
-
-// mostStolen returns the largest share of the time that a hypervisor has taken from one of the machines.
-func (t *Signals) mostStolen() (share float64) {
-	for _, m := range t.machines() {
-		share = max(share, m.steal)
-	}
-	return share
-}
-
-// benchQuota returns the CPU quota that has stopped the bench for longest, on any machine, of those of which it has used much.
-func (t *Signals) benchQuota() (q runrecord.Throttling) {
-	for index := range max(1, len(t.Machines)) {
-		own := t.hostAt(index).Throttling
-		if own != nil && own.Ns > q.Ns && ratio(runNsOn(t.Activity, index), t.Rates.WindowNs) >= most*own.LimitCores {
-			q = *own
-		}
-	}
-	return q
 }
 
 // runNsOn returns the CPU time of server and clients together on one machine. a may be nil.
@@ -157,7 +134,7 @@ func othersElsewhere(a runrecord.Activity, calm iter.Seq[*store.Sample]) map[int
 }
 
 // lookWhereStarved gives a stall the other programs of the clients' machine, if it is there that a thread waited longest for a CPU.
-func (u *Usual) lookWhereStarved(t *Signals) {
+func (u *Usual) lookWhereStarved(t *scene) {
 	serverNs := max(0, t.cpuWait.excess)
 	if benchNs := t.starvedNs() - serverNs; benchNs <= serverNs || t.slight(benchNs) {
 		return
@@ -166,7 +143,7 @@ func (u *Usual) lookWhereStarved(t *Signals) {
 		if c.Machine != here && c.Process == t.late.process.Name {
 			t.others, t.cpus = reading{}, c.MachineCPUs
 			if others, known := u.elsewhere[c.Machine]; known {
-				t.others = others.read(u.observed, t.span)
+				t.others = others.read(u.observed, t.Span)
 			}
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"felix/internal/judge/bycase/hist"
-	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
@@ -22,12 +21,15 @@ type relay struct {
 	role runrecord.ProgramRole
 	name string
 	held *runrecord.ProxyHeld // nil if it was not measured for this stretch
+
+	heldNs    float64 // of each message, on all its ways through a proxy
+	latencyNs float64 // the mean of the messages, with their stalls
 }
 
-// readRelays takes them out of t.server. Their figures are those of the whole run, of which a stretch gets as large a part as it
+// readRelays takes them out of t.loads.server. Their figures are those of the whole run, of which a stretch gets as large a part as it
 // has of the CPU time of all.
-func (t *Signals) readRelays() {
-	all, whole := t.activity.Server, t.wholeRun() && t.span.To >= t.Rates.WindowNs
+func (t *stretch) readRelays() {
+	all, whole := t.activity.Server, t.fromStart() && t.span.To >= t.Rates.WindowNs
 	for _, p := range optional.OrZero(t.ServerSet).Programs {
 		if p.Role == runrecord.ProgramServer {
 			continue
@@ -35,7 +37,7 @@ func (t *Signals) readRelays() {
 		r, a := relay{role: p.Role, name: cmp.Or(p.Name, "a hidden process")}, p.Activity
 		switch {
 		case whole:
-			r.held = p.Held
+			r.noteHeld(t.Record, p.Held)
 		case a != nil && all != nil:
 			a = new(scaled(*a, ratio(all.RunNs, t.Activity.Server.RunNs), ratio(all.RunQueueNs, t.Activity.Server.RunQueueNs)))
 		default:
@@ -45,58 +47,79 @@ func (t *Signals) readRelays() {
 			r.program = t.programOf(a)
 		}
 		if a != nil && all != nil {
-			rest := *t.server.ProgramActivity
+			rest := *t.loads.server.ProgramActivity
 			rest.RunNs, rest.RunQueueNs = max(0, rest.RunNs-a.RunNs), max(0, rest.RunQueueNs-a.RunQueueNs)
-			t.server = t.programOf(&rest)
+			t.loads.server = t.programOf(&rest)
 		}
-		t.relays = append(t.relays, r)
+		t.loads.relays = append(t.loads.relays, r)
+	}
+}
+
+func (r *relay) noteHeld(of *runrecord.Record, held *runrecord.ProxyHeld) {
+	latency := cmp.Or(of.Latency.EndToEnd, of.Latency.OneWay, of.Latency.AckRTT)
+	if held == nil || latency == nil {
+		return
+	}
+	r.held, r.latencyNs = held, hist.CappedMean(latency, math.MaxInt64)
+	for _, way := range []runrecord.Hold{held.Up, held.Down} {
+		if way.LooksHolding >= leastLooks {
+			r.heldNs += float64(way.MeanNs)
+		}
+	}
+	if of.Case.RunKind().End.RoundTrip { // the answer passes it again
+		r.heldNs *= 2
 	}
 }
 
 // proxied reports whether the clients are connected to a proxy, so that their sockets tell nothing of the way behind it.
-func (t *Signals) proxied() bool {
-	return slices.ContainsFunc(optional.OrZero(t.ServerSet).Programs, func(p runrecord.ServerProgram) bool { return p.Role == runrecord.ProgramProxy })
+func proxied(r *runrecord.Record) bool {
+	return slices.ContainsFunc(optional.OrZero(r.ServerSet).Programs, func(p runrecord.ServerProgram) bool { return p.Role == runrecord.ProgramProxy })
 }
 
 const withoutProxy = "the server's own address, without the proxy"
 
-// relayLimits makes the rule for the programs with a role.
-func relayLimits(role runrecord.ProgramRole) rule {
-	return func(t *Signals) *evidence {
-		for i := range t.relays {
-			r := &t.relays[i]
-			if r.role != role {
-				continue
-			}
-			if figures := t.limitOf(r); figures != "" {
-				return seen(phrase.Either(role == runrecord.ProgramProxy, withoutProxy, "less work or waiting in it, or several instances"), "%s", figures)
-			}
+// relayLimit names the first program with a role that is the limit.
+func relayLimit(role runrecord.ProgramRole, res result, cpu loads, otherPrograms bool) *evidence {
+	for i := range cpu.relays {
+		r := &cpu.relays[i]
+		if r.role != role {
+			continue
 		}
-		return nil
+		if figures := cmp.Or(r.outOfCPU(res, cpu, otherPrograms), r.slowAsAServer(res, cpu), r.holding(res, cpu)); figures != "" {
+			return seen("%s", figures).saying(phrase.Either(role == runrecord.ProgramProxy, withoutProxy, "less work or waiting in it, or several instances"))
+		}
 	}
+	return nil
 }
 
-// limitOf returns the figures that show r to be the limit, or "".
-func (t *Signals) limitOf(r *relay) string {
-	if t.scope == loaded && t.outworks(r.program, t.busiestBeside(r), t.heldPart(r) >= most) && otherPrograms(t) == nil {
-		return t.whyNoMore(r.program, r.name, r.name+"'s")
+// outOfCPU returns the figures that show r to be the limit, or "". So do the next two.
+func (r *relay) outOfCPU(res result, cpu loads, otherPrograms bool) string {
+	if res.scope != loaded || otherPrograms || !outworks(r.program, cpu.busiestBeside(r), r.heldPart(res) >= most) {
+		return ""
 	}
-	alone := *t // as if r were the server
-	alone.server = r.program
-	e := cmp.Or(disk(&alone), sampledWait(&alone))
-	if e == nil && t.scope == lone {
-		e = serverCPUPerMessage(&alone)
+	return whyNoMore(r.program, cpu.machine, r.name, r.name+"'s")
+}
+
+func (r *relay) slowAsAServer(res result, cpu loads) string {
+	cpu.server = r.program
+	e := cmp.Or(disk(res, cpu, nil), sampledWait(res, cpu))
+	if e == nil && res.scope == lone && r.seen() {
+		e = serverCPUPerMessage(res, cpu, "")
 	}
-	if e != nil {
-		return fmt.Sprintf("in %s, %s", r.name, e.figures)
+	if e == nil {
+		return ""
 	}
+	return fmt.Sprintf("in %s, %s", r.name, e.figures)
+}
+
+func (r *relay) holding(res result, cpu loads) string {
 	// A queue in a program that is short of CPU time says only that, and the CPUs may have gone to others.
-	short := r.demand() >= spare || !r.seen() && t.clients.queued >= goodPart
+	short := r.demand() >= spare || !r.seen() && cpu.clients.queued >= goodPart
 	least := most
-	if t.ofRate { // a good part of the way in the proxy does not exclude that the rest is the queue of a server at its limit
+	if res.ofRate { // a good part of the way in the proxy does not exclude that the rest is the queue of a server at its limit
 		least = spare
 	}
-	if t.heldPart(r) < least || t.scope == loaded && (short || t.busiestBeside(r).load() >= usedUp) {
+	if r.heldPart(res) < least || res.scope == loaded && (short || cpu.busiestBeside(r).load() >= usedUp) {
 		return ""
 	}
 	return fmt.Sprintf("%s holds the bytes for %s on their way to the server, and for %s on their way back",
@@ -104,10 +127,10 @@ func (t *Signals) limitOf(r *relay) string {
 }
 
 // busiestBeside returns the program, other than r, that is nearest to its limit.
-func (t *Signals) busiestBeside(r *relay) program {
-	others := []program{t.server, t.clients}
-	for i := range t.relays {
-		if other := &t.relays[i]; other != r {
+func (l loads) busiestBeside(r *relay) program {
+	others := []program{l.server, l.clients}
+	for i := range l.relays {
+		if other := &l.relays[i]; other != r {
 			others = append(others, other.program)
 		}
 	}
@@ -116,37 +139,24 @@ func (t *Signals) busiestBeside(r *relay) program {
 
 // heldPart returns the least part of the latency for which a proxy was measured to hold the bytes, or 0. Of a median, that is what
 // remains if the proxy has also caused all by which the mean is higher.
-func (t *Signals) heldPart(r *relay) float64 {
-	if r.held == nil || t.medianNs == 0 {
-		return 0
-	}
-	var ns float64
-	for _, way := range []runrecord.Hold{r.held.Up, r.held.Down} {
-		if way.LooksHolding >= leastLooks {
-			ns += float64(way.MeanNs)
-		}
-	}
-	if t.Case.RunKind().End.RoundTrip { // the answer passes it again
-		ns *= 2
-	}
-	const impossible = 2 // times the latency: then it holds other bytes than the messages
-	meanNs := max(t.medianNs, hist.CappedMean(cmp.Or(t.Latency.EndToEnd, t.Latency.OneWay, t.Latency.AckRTT), math.MaxInt64))
+func (r *relay) heldPart(res result) float64 {
+	ns, meanNs := r.heldNs, max(res.medianNs, r.latencyNs)
 	switch {
-	case ns < float64(2*handover) || ns > impossible*meanNs:
+	case res.medianNs == 0, ns < float64(2*handover), ns > 2*meanNs: // at twice the latency, it holds other bytes than the messages
 		return 0
-	case t.ofRate:
+	case res.ofRate:
 		return ns / meanNs
 	}
-	if t.apart && r.queued > r.cpus { // it has waited for a CPU, and not by its own fault
-		ns -= r.queued / t.batchesPerSec * float64(1000*ms)
+	if res.apart && r.queued > r.cpus { // it has waited for a CPU, and not by its own fault
+		ns -= r.queued / res.batchesPerSec * float64(1000*ms)
 	}
-	return 1 - (meanNs-ns)/t.medianNs
+	return 1 - (meanNs-ns)/res.medianNs
 }
 
 // serverName returns the words for the broker as the subject of a sentence, and as an owner. They name it if it has relays.
-func (t *Signals) serverName() (it, its string) {
+func serverName(r *runrecord.Record) (it, its string) {
 	var names []string
-	for _, p := range optional.OrZero(t.ServerSet).Programs {
+	for _, p := range optional.OrZero(r.ServerSet).Programs {
 		if p.Role == runrecord.ProgramServer {
 			names = append(names, p.Name)
 		}
@@ -158,26 +168,11 @@ func (t *Signals) serverName() (it, its string) {
 }
 
 // relaysText continues a sentence on the load of the broker with that of its relays.
-func (t *Signals) relaysText() (text string) {
-	for _, r := range t.relays {
+func relaysText(relays []relay) (text string) {
+	for _, r := range relays {
 		if r.seen() {
-			text += fmt.Sprintf("; %s uses %.2f", r.name, t.share(r.RunNs))
+			text += fmt.Sprintf("; %s uses %.2f", r.name, r.ran)
 		}
 	}
 	return text
-}
-
-// profilesAProxy reports whether a profile of the server would be that of a proxy, because it is taken of the owner of the port.
-func (t *Signals) profilesAProxy() bool {
-	return t.proxied() && t.Case.Topology == workload.TopologyExternal
-}
-
-// addUnseenOfProxies takes back what an unknown bottleneck has ruled out by the connections, which end at the first proxy.
-func (t *Signals) addUnseenOfProxies(b *runrecord.Bottleneck) {
-	if !t.proxied() {
-		return
-	}
-	b.RuledOut = slices.DeleteFunc(b.RuledOut, func(part string) bool { return part == theNetwork || part == packetLoss })
-	b.Unseen = append(b.Unseen, "the way through the proxy")
-	b.Evidence, b.Try = cmp.Or(t.ServerSet.Beyond, b.Evidence), withoutProxy
 }

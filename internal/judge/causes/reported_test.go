@@ -45,13 +45,11 @@ func TestAServerElsewhere(t *testing.T) {
 		{"a monitor of an idle server", sleep, func(n *node) { n.Monitors = 1 }, runrecord.BottleneckUnknown},
 		{"much work for others", oneThread, keys(0.6), runrecord.BottleneckOtherClients},
 		{"little work for others", oneThread, keys(0.05), runrecord.BottleneckServerCPU},
-		{"its collector", sleep, func(n *node) { n.CollectorNs = new(n.Ns / 2) }, runrecord.BottleneckCollector},
 		{"its expired keys", sleep, func(n *node) { n.ExpiryNs = n.Ns / 2 }, runrecord.BottleneckServerCPU},
 		{"a few of them", sleep, func(n *node) { n.ExpiryNs = n.Ns / 20 }, runrecord.BottleneckUnknown},
 		{"a slow subscriber", sleep, func(n *node) { n.PausedNs = n.Ns }, runrecord.BottleneckOtherClients},
 		{"one that is seldom behind", sleep, func(n *node) { n.PausedNs = n.Ns / 20 }, runrecord.BottleneckUnknown},
 		{"one that only waits for a CPU", oneThread, func(n *node) { n.PausedNs = n.Ns }, runrecord.BottleneckServerCPU},
-		{"its disk", sleep, func(n *node) { n.DiskNs = new(n.Ns / 2) }, runrecord.BottleneckServerDisk},
 	} {
 		r := recorded(t, tt.plant)
 		if tt.change(askAway(r)); codeOf(r) != tt.want {

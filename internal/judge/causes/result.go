@@ -15,7 +15,10 @@ import (
 
 // result is the headline figure of a run, which a cause must explain. Its unit of work is a batch of messages, or a login.
 type result struct {
+	length
+	scope         scope
 	ofRate        bool // the rate is the result, or has fallen short of the load
+	paced         bool // the schedule of the load has set the rate, so that nothing else has
 	batchesPerSec float64
 	medianNs      float64 // of the latency; 0 if unknown
 	meanNs        float64 // the same, with stalls cut off
@@ -26,8 +29,8 @@ type result struct {
 // shortest is the time below which the start and the end of a load outweigh the rest.
 const shortest = 200 * ms
 
-// ofResult returns the signals of the stretch that made the result of a run, or nil if it has no result to explain.
-func ofResult(r *runrecord.Record, o *Observed) *Signals {
+// ofResult returns the stretch that made the result of a run, or nil if it has no result to explain.
+func ofResult(r *runrecord.Record, o *Observed) *stretch {
 	if r.Error != nil || r.Completed() == 0 || r.Rates.WindowNs <= 0 || r.Case.Burst > 0 {
 		return nil
 	}
@@ -35,11 +38,8 @@ func ofResult(r *runrecord.Record, o *Observed) *Signals {
 	if kind.OfCrowd {
 		return ofLogins(r, o)
 	}
-	t := whole(r, o, r.Rates.WindowNs)
-	batchesPerSec := t.perSec(r.Counts.Published) / float64(max(1, r.Case.Batch))
-	if span := resultSpan(r); span != t.span {
-		t = t.narrowed(span)
-	}
+	t := stretchOf(r, o, resultSpan(r), r.Rates.WindowNs)
+	batchesPerSec := length(r.Rates.WindowNs).perSec(r.Counts.Published) / float64(max(1, r.Case.Batch))
 	t.scope = loaded
 	t.setResult(r.Case.MeasuresRate() || fellBehind(r), batchesPerSec, cmp.Or(r.Latency.EndToEnd, r.Latency.OneWay, r.Latency.AckRTT))
 	switch {
@@ -68,20 +68,23 @@ func resultSpan(r *runrecord.Record) Span {
 }
 
 // ofLogins is ofResult for a run that times how its clients connect. They may go on long after the last message.
-func ofLogins(r *runrecord.Record, o *Observed) *Signals {
+func ofLogins(r *runrecord.Record, o *Observed) *stretch {
 	logins := optional.OrZero(r.Crowd).Idle
 	if logins == nil || logins.Measured() == 0 {
 		return nil
 	}
-	t := whole(r, o, max(r.Rates.WindowNs, optional.OrZero(r.CostNs)))
+	ns := max(r.Rates.WindowNs, optional.OrZero(r.CostNs))
+	t := stretchOf(r, o, Span{0, ns}, ns)
 	t.scope, t.senders = connecting, nil // the connections in the record are those of the messages
 	t.setResult(!logins.NearlyAllDone(), t.perSec(logins.Measured()), logins.Latency)
 	return t
 }
 
-func (t *Signals) setResult(ofRate bool, batchesPerSec float64, latency *runrecord.Distribution) {
+func (t *stretch) setResult(ofRate bool, batchesPerSec float64, latency *runrecord.Distribution) {
 	const queued = 4 // batches under way
-	t.result = result{ofRate: ofRate, batchesPerSec: batchesPerSec, occupied: 1}
+	t.ofRate, t.batchesPerSec, t.occupied = ofRate, batchesPerSec, 1
+	t.paced = !ofRate && (t.Case.Load == workload.LoadOpen || t.scope == connecting)
+	t.stalls = stallsOf(t.Record, t.span, ofRate)
 	if latency != nil && latency.P50Ns != nil {
 		t.medianNs = float64(*latency.P50Ns)
 		t.meanNs = max(t.medianNs, hist.CappedMean(latency, max(int64(LongWait), 2**latency.P50Ns)))
@@ -103,29 +106,33 @@ func fellBehind(r *runrecord.Record) bool {
 }
 
 // underWay returns how many batches are in a place in which each stays for so long, by Little's law.
-func (t *Signals) underWay(ns float64) float64 { return t.batchesPerSec * ns / float64(time.Second) }
+func (res result) underWay(ns float64) float64 { return res.batchesPerSec * ns / float64(time.Second) }
 
-// paced reports whether the schedule of the load has set the rate, so that nothing else has.
-func (t *Signals) paced() bool {
-	return !t.ofRate && (t.Case.Load == workload.LoadOpen || t.scope == connecting)
+// explains reports whether stops that take a share of the time account for the result. They move a median only if most messages
+// meet one, which a median of less than 2 ms has not.
+func (res result) explains(share float64) bool {
+	if res.ofRate {
+		return share >= worthAThird
+	}
+	return res.paced && share >= most && res.medianNs >= float64(2*ms)
 }
 
 // partOfResult turns a share of the time into the least part of the result that it explains. Of a median latency, that is what
 // remains if it has also caused all by which the mean is higher.
-func (t *Signals) partOfResult(share float64) float64 {
-	if !t.apart {
+func (res result) partOfResult(share float64) float64 {
+	if !res.apart {
 		return share
 	}
-	return 1 - (1-share/t.occupied)*t.meanNs/t.medianNs
+	return 1 - (1-share/res.occupied)*res.meanNs/res.medianNs
 }
 
 // howLong words a share of the time. Lone messages that leave the system idle are better told by the time for each.
-func (t *Signals) howLong(share float64) string {
-	if t.occupied >= spare {
+func (res result) howLong(share float64) string {
+	if res.occupied >= spare {
 		return percent(share) + " of the time"
 	}
-	each := duration(min(t.meanNs, share/t.occupied*t.meanNs))
-	if t.scope == connecting {
+	each := duration(min(res.meanNs, share/res.occupied*res.meanNs))
+	if res.scope == connecting {
 		return each + " a login"
 	}
 	return each + " a message"

@@ -25,35 +25,43 @@ type sender struct {
 
 const roleServer = "broker"
 
-func (t *Signals) readSenders() {
+// senders are those of a run, the busiest first.
+type senders []sender
+
+func sendersOf(r *runrecord.Record, of length) (all senders) {
 	byID, busiest := map[string]*runrecord.Conn{}, map[string]int64{}
-	for i := range t.Conns {
-		c := &t.Conns[i]
+	for i := range r.Conns {
+		c := &r.Conns[i]
 		byID[c.ID], busiest[c.Role] = c, max(busiest[c.Role], c.BytesSent)
 	}
-	subscribersPublish := workload.Has(&t.Case.Case, workload.PublishingSubscribers)
-	for i := range t.Conns {
-		c := &t.Conns[i]
+	subscribersPublish := workload.Has(&r.Case.Case, workload.PublishingSubscribers)
+	for i := range r.Conns {
+		c := &r.Conns[i]
 		onlyAcks := c.Role == "subscriber" && !subscribersPublish || c.Role == roleServer && float64(c.BytesSent) < most*float64(c.BytesReceived)
 		if c.BytesSent > 0 && !onlyAcks && float64(c.BytesSent) >= negligible*float64(busiest[c.Role]) {
-			t.senders = append(t.senders, t.senderOf(c, byID[optional.OrZero(c.Peer)]))
+			all = append(all, senderOf(c, byID[optional.OrZero(c.Peer)], of))
 		}
 	}
-	slices.SortStableFunc(t.senders, func(a, b sender) int { return cmp.Compare(b.BytesSent, a.BytesSent) })
+	slices.SortStableFunc(all, func(a, b sender) int { return cmp.Compare(b.BytesSent, a.BytesSent) })
+	return all
 }
 
-func (t *Signals) senderOf(c, peer *runrecord.Conn) sender {
-	s := sender{Conn: c, tcp: optional.OrZero(c.TCP), peer: optional.OrZero(optional.OrZero(peer).TCP), bytesPerSec: t.perSec(c.BytesSent)}
+func senderOf(c, peer *runrecord.Conn, of length) sender {
+	s := sender{Conn: c, tcp: optional.OrZero(c.TCP), peer: optional.OrZero(optional.OrZero(peer).TCP), bytesPerSec: of.perSec(c.BytesSent)}
 	if c.TCP != nil {
 		s.lost, s.sent = s.tcp.Retransmitted, s.tcp.DataSegmentsSent
-		s.byWindow, s.byBuffer = t.share(s.tcp.RwndLimitedNs), t.share(s.tcp.SndbufLimitedNs)
+		s.byWindow, s.byBuffer = of.share(s.tcp.RwndLimitedNs), of.share(s.tcp.SndbufLimitedNs)
+		// Linux counts no wait for a buffer that is full of bytes which are sent, and only lack their ACK.
+		if s.tcp.SendBufferBytes > 0 && s.tcp.InFlightMeanBytes >= s.tcp.SendBufferBytes {
+			s.byBuffer = of.share(s.tcp.BusyNs)
+		}
 		s.byCongestion = ratio(max(s.tcp.SamplesCwndLimited, s.tcp.SamplesRecovering), s.tcp.Samples)
 		return s
 	}
 	// What a receiver drops says that it is slow, and nothing of the network.
 	s.lost, s.sent = optional.Or(optional.OrZero(c.LostBy).Path, c.PacketsLost), c.PacketsSent
 	if h := c.Held; h != nil {
-		s.byWindow, s.byCongestion = t.share(h.ConnCreditNs+h.StreamCreditNs), t.share(h.CongestionNs)
+		s.byWindow, s.byCongestion = of.share(h.ConnCreditNs+h.StreamCreditNs), of.share(h.CongestionNs)
 	} else if c.CwndMeanBytes != nil && c.RTTMeanNs != nil {
 		s.byCongestion = float64(*c.RTTMeanNs) / s.timeFor(*c.CwndMeanBytes)
 	}
@@ -61,26 +69,30 @@ func (t *Signals) senderOf(c, peer *runrecord.Conn) sender {
 }
 
 // timeFor returns the time, in ns, in which s sends so many bytes.
-func (s *sender) timeFor(bytes int64) float64 {
+func (s sender) timeFor(bytes int64) float64 {
 	return float64(bytes) / s.bytesPerSec * float64(time.Second)
 }
 
-func (s *sender) name() string {
+func (s sender) name() string {
 	if s.Role == roleServer {
 		return "the server"
 	}
 	return "our " + s.Role
 }
 
-// loses reports whether s loses enough packets to keep its congestion window small.
-func (s *sender) loses() bool {
+// cwnd returns the congestion window in bytes.
+func (s sender) cwnd() int64 { return optional.Or(s.CwndMeanBytes, s.CwndBytes) }
+
+// loses reports whether s loses enough packets to keep its congestion window small. By the formula of Mathis et al. (1997), a share
+// of 0.0005 leaves it 1.22 / sqrt(0.0005) = 55 packets.
+func (s sender) loses() bool {
 	const leastLost, leastShare = 5, 0.0005
 	return s.lost >= leastLost && ratio(s.lost, s.sent) >= leastShare
 }
 
 // receiversDrops says so if the receiver has dropped every packet that s has lost, and tells whether mostly its socket has. A window
 // takes seconds to recover, so the losses of the warm-up stand in if the measurement has none.
-func (s *sender) receiversDrops() (text string, inSocket bool) {
+func (s sender) receiversDrops() (text string, inSocket bool) {
 	const joinedInHandshake = 2 // see runrecord.WarmupLosses
 	by, warmup := optional.OrZero(s.LostBy), optional.OrZero(s.WarmupLosses)
 	lost, queue, socket, when := s.PacketsLost, optional.OrZero(by.OwnQueue), optional.OrZero(by.Kernel), ""
@@ -101,7 +113,7 @@ func (s *sender) receiversDrops() (text string, inSocket bool) {
 // TCP's smoothed round trip cannot tell, because it includes delayed ACKs. The receiver's counters can, if they are in sight.
 // If they were read at other moments, they still bound what has arrived without an ACK: two segments, and what lies unread.
 // Otherwise data is still on the path if far more is in flight than one ACK covers, since even a late ACK covers all that has arrived.
-func (s *sender) queuedNs() float64 {
+func (s sender) queuedNs() float64 {
 	const acksInFlight, unackedSegments = 3, 2
 	switch {
 	case s.TCP == nil:
@@ -119,76 +131,70 @@ func (s *sender) queuedNs() float64 {
 	return queuedNs
 }
 
+func (all senders) lose() bool { return slices.ContainsFunc(all, sender.loses) }
+
 // bothEndsSeen reports whether a queue on the path would show in either direction.
-func (t *Signals) bothEndsSeen() bool {
-	return !slices.ContainsFunc(t.senders, func(s sender) bool { return s.TCP != nil && s.Peer == nil })
+func (all senders) bothEndsSeen() bool {
+	return !slices.ContainsFunc(all, func(s sender) bool { return s.TCP != nil && s.Peer == nil })
 }
 
-// networkClear reports whether the connections are in sight, and neither lose nor hold the messages.
-func (t *Signals) networkClear() bool {
+// clear reports whether the connections are in sight, and neither lose the messages nor hold them for a good part of a latency.
+func (all senders) clear(medianNs float64) bool {
 	holds := func(s sender) bool {
-		unsent := s.byWindow < negligible && s.timeFor(s.tcp.NotSentMeanBytes) > goodPart*t.medianNs
-		return s.loses() || unsent || s.queuedNs() > goodPart*t.medianNs
+		unsent := s.byWindow < negligible && s.timeFor(s.tcp.NotSentMeanBytes) > goodPart*medianNs
+		return s.loses() || unsent || s.queuedNs() > goodPart*medianNs
 	}
-	return len(t.senders) > 0 && !slices.ContainsFunc(t.senders, holds) && t.receivedOutOfOrder() == nil
+	return len(all) > 0 && !slices.ContainsFunc(all, holds)
 }
 
-// networkExcluded reports whether the network cannot limit the rate: it is clear at both ends, and no sender waits for a window that
-// a shorter round trip would open sooner.
-func (t *Signals) networkExcluded() bool {
-	waits := func(s sender) bool {
+// waitForRoundTrips reports whether a sender waits for a window that a shorter round trip would open sooner.
+func (all senders) waitForRoundTrips() bool {
+	return slices.ContainsFunc(all, func(s sender) bool {
 		return s.byCongestion >= goodPart || s.RTTMinNs >= int64(handover) && max(s.byWindow, s.byBuffer) >= negligible
-	}
-	return t.networkClear() && t.bothEndsSeen() && t.Link == nil && !slices.ContainsFunc(t.senders, waits)
+	})
 }
 
-// receivedOutOfOrder returns an end of ours that shows the losses of a server whose own end is out of sight, or nil.
-func (t *Signals) receivedOutOfOrder() *runrecord.ConnTCP {
+// receivedOutOfOrder reports whether an end of ours shows the losses of a server whose own end is out of sight.
+func receivedOutOfOrder(conns []runrecord.Conn) bool {
 	const leastShare = 0.02 // each loss makes several
-	for _, c := range t.Conns {
-		if tcp := c.TCP; tcp != nil && c.Peer == nil && tcp.OutOfOrder >= leastLooks && ratio(tcp.OutOfOrder, tcp.DataSegmentsReceived) >= leastShare {
-			return tcp
-		}
-	}
-	return nil
-}
-
-// longestRoundTripNs returns the round trip of the longest hop, without any queue.
-func (t *Signals) longestRoundTripNs() int64 {
-	return max(t.ShortestRTTNs("publisher"), t.ShortestRTTNs("subscriber"))
+	return slices.ContainsFunc(conns, func(c runrecord.Conn) bool {
+		tcp := optional.OrZero(c.TCP)
+		return c.Peer == nil && tcp.OutOfOrder >= leastLooks && ratio(tcp.OutOfOrder, tcp.DataSegmentsReceived) >= leastShare
+	})
 }
 
 // heldBySubscribers reports whether the server waits for our subscribers to read.
-func (t *Signals) heldBySubscribers() bool {
-	return slices.ContainsFunc(t.senders, func(s sender) bool { return s.Role == roleServer && s.byWindow >= most })
+func (all senders) heldBySubscribers() bool {
+	return slices.ContainsFunc(all, func(s sender) bool { return s.Role == roleServer && s.byWindow >= most })
+}
+
+// heldByServer returns the share of the time for which the server's receive window has held a publisher, or 0 unless that is most.
+// Any slow server has that effect.
+func (all senders) heldByServer() float64 {
+	if i := slices.IndexFunc(all, func(s sender) bool { return s.Role != roleServer && s.byWindow >= most }); i >= 0 {
+		return all[i].byWindow
+	}
+	return 0
 }
 
 // unreadByServer returns the share of the time in which the messages of a publisher lay in the server's socket.
-func (t *Signals) unreadByServer() (share float64) {
-	for _, s := range t.senders {
+func (all senders) unreadByServer() (share float64) {
+	for _, s := range all {
 		if s.Role != roleServer && s.peer.Samples >= leastLooks {
-			share = max(share, ratio(s.peer.SamplesUnread, s.peer.Samples))
+			share = max(share, s.unread())
 		}
 	}
 	return share
 }
 
-// closedWindow says so if the server's receive window has held our publishers. Any slow server has that effect.
-func (t *Signals) closedWindow() string {
-	for _, s := range t.senders {
-		if s.Role != roleServer && s.byWindow >= most {
-			return fmt.Sprintf("the server's receive window is full for %s of the time", percent(s.byWindow))
-		}
-	}
-	return ""
-}
+// unread returns the share of the time in which the receiver had bytes of s that it had not read.
+func (s sender) unread() float64 { return ratio(s.peer.SamplesUnread, s.peer.Samples) }
 
 // WaitsForCPU reports whether the congestion window of a sender was full only because its receiver, short of CPU time, acknowledged
 // late. QUIC does that in user space. The wait then follows from the bottleneck, and is no second one.
 func WaitsForCPU(r *runrecord.Record, c *runrecord.Conn) bool {
-	t := Of(r)
-	s := t.senderOf(c, nil)
-	clientsOutOfCPU := r.Bottleneck.Known() && r.Bottleneck.Code == runrecord.BottleneckClients && t.clients.load() >= usedUp
-	near := t.QUICOnLoopback() || c.RTTMinNs < int64(handover)
-	return (r.Bottleneck.OfCPUs() || clientsOutOfCPU) && near && !s.loses()
+	t := stretchOf(r, &Observed{}, Span{0, r.Rates.WindowNs}, r.Rates.WindowNs)
+	clientsOutOfCPU := r.Bottleneck.Known() && r.Bottleneck.Code == runrecord.BottleneckClients && t.loads.clients.load() >= usedUp
+	near := QUICOnLoopback(r) || c.RTTMinNs < int64(handover)
+	return (r.Bottleneck.OfCPUs() || clientsOutOfCPU) && near && !senderOf(c, nil, t.length).loses()
 }

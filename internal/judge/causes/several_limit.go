@@ -30,9 +30,8 @@ func LimitOf(trials []*runrecord.Record) *Limit {
 		l.Cause, l.Place = cause, cause.Code.Name()
 	}
 	for _, r := range trials {
-		signals := Of(r)
 		for i, h := range Handovers {
-			percents[i] = append(percents[i], 100*signals.BlockedAt(h))
+			percents[i] = append(percents[i], 100*blockedAt(r, h))
 		}
 	}
 	for i, h := range Handovers {

@@ -22,12 +22,22 @@ type Stall struct {
 	SentLateNs int64 // by how much our publisher was behind its schedule with that message
 	Many       bool  // it stands for the short waits of many messages
 	Standstill bool  // as far as can be seen, nobody got messages meanwhile
-	LowRate    bool  // it is no single wait, but a time with a low rate
 }
 
-// scene holds the signals that only a stall has.
+// scene tells what server, clients, machine and network did during a stall, compared with the rest of the run. What was not seen
+// is zero.
+//
+// A sum over CPUs or threads is no time on the clock: 1 ms on each of 32 CPUs does not hold a message up for 32 ms. So cpuWait and
+// steal are those of the thread and the CPU that lost most.
 type scene struct {
+	*runrecord.Record // of the whole run
 	Stall
+	observed *Observed
+	ns       float64 // its length
+	cpus     int     // that the run may use; at least 1
+
+	cpu, cpuWait, throttled, others, steal, lost reading
+
 	frozen, gone, onDisk bool    // the server was seen in this state
 	idleNs, usualIdleNs  int64   // its longest time without CPU time; see store.Sample.ServerIdleNs
 	diskNs               float64 // for which those of its threads that handle messages waited for the disk, beyond the usual
@@ -35,6 +45,13 @@ type scene struct {
 	window               float64 // the lowest store.Sample.WindowShare; 1 if it is unknown
 	late                 lateness
 	loadEndNs            int64
+
+	// By the server's own report.
+	reportedCPU, collector, disk, expiry reading
+	othersWork                           runrecord.OthersWork // the command of other clients that took longest
+	othersWorkNs, forkNs                 float64
+	pausedNs                             float64 // for other programs' subscribers, summed over the connections of the publishers
+	delayedSync                          bool
 }
 
 // lateness tells for how long the bench was late.
@@ -104,10 +121,10 @@ func NewUsual(r *runrecord.Record, o *Observed, endNs int64, stalled func(Span) 
 
 // Blame returns the cause of a stall, and what was seen meanwhile.
 func (u *Usual) Blame(s Stall) (runrecord.EpisodeCause, runrecord.Evidence) {
-	t := u.signalsOf(s)
+	t := u.sceneOf(s)
 	blame, e := runrecord.EpisodeUnknown, t.evidence()
-	if found := t.matches(); len(found) > 0 {
-		blame, e.Sign = found[0].blame, found[0].sign
+	if i := slices.IndexFunc(stallRules, func(r stallRule) bool { return r.holds(t) }); i >= 0 {
+		blame, e.Sign = stallRules[i].blame, stallRules[i].sign
 		t.addReported(&e)
 	}
 	if e.Sign == runrecord.SignPlanned {
@@ -119,14 +136,14 @@ func (u *Usual) Blame(s Stall) (runrecord.EpisodeCause, runrecord.Evidence) {
 	return blame, e
 }
 
-func (u *Usual) signalsOf(s Stall) *Signals {
+func (u *Usual) sceneOf(s Stall) *scene {
 	o := u.observed
 	diskWait := u.disk.read(o, s.Span)
-	t := &Signals{
-		Record: u.record, observed: o, span: s.Span, ns: float64(s.Length()), scope: stall, cpus: u.cpus,
+	t := &scene{
+		Record: u.record, observed: o, Stall: s, ns: float64(s.Length()), cpus: u.cpus,
 		cpu: u.cpu.read(o, s.Span), cpuWait: u.cpuWait.read(o, s.Span), throttled: u.throttled.read(o, s.Span),
 		others: u.others.read(o, s.Span), steal: u.steal.read(o, s.Span),
-		scene: scene{Stall: s, usualIdleNs: u.idleNs, window: 1, late: o.latenessIn(s)},
+		usualIdleNs: u.idleNs, window: 1, late: o.latenessIn(s),
 	}
 	t.diskNs, t.allDiskNs = u.foregroundIO*diskWait.excess, u.foregroundIO*diskWait.rate*t.ns
 	t.reportedCPU, t.collector, t.disk = u.reportedCPU.read(o, s.Span), u.collector.read(o, s.Span), u.reportedDisk.read(o, s.Span)
@@ -218,7 +235,7 @@ func (p *Process) delaysOf(s Stall) (delays []Delay) {
 }
 
 // evidence returns the figures of a stall for the record.
-func (t *Signals) evidence() runrecord.Evidence {
+func (t *scene) evidence() runrecord.Evidence {
 	cpus := func(v float64) *float64 { return new(math.Round(1000*v) / 1000) }
 	e := runrecord.Evidence{ServerWaitNs: t.cpuWait.excessNs(), ThrottledNs: t.throttled.excessNs(), StealNs: t.steal.excessNs()}
 	if t.cpu.known {

@@ -3,10 +3,13 @@ package causes
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"felix/internal/machine/waitfor"
+	"felix/internal/plan/advice"
 	"felix/internal/plan/workload"
+	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 )
@@ -17,98 +20,99 @@ var syncLess = map[string]string{
 	"kafka": "a larger flush.messages", "mqtt": "a longer autosave_interval",
 }
 
-func (t *Signals) diskAdvice() string {
-	sharesSyncs := t.ofRate && t.Case.Load == workload.LoadClosed // more messages at once
-	return cmp.Or(syncLess[t.Case.System.String()], "fewer syncs") + phrase.Either(sharesSyncs, ", a faster disk, or a higher --inflight", ", or a faster disk")
-}
-
-func disk(t *Signals) *evidence {
-	const leastNs = 60 * ms // about leastLooks
-	if t.scope != stall {
-		return t.waitedFor(waitfor.Disk, t.diskAdvice(), "uninterruptible sleep")
+func diskAdvice(c *workload.Case, ofRate bool) advice.Advice {
+	try := advice.Advice{advice.Say(cmp.Or(syncLess[c.System.String()], "fewer syncs") + ", or a faster disk")}
+	if ofRate && c.Load == workload.LoadClosed {
+		try = append(try, advice.Set("inflight", ample*c.Inflight).Noting("so that more messages share a sync"))
 	}
-	if t.diskNs < max(float64(leastNs), worthAThird*float64(t.ExcessNs)) {
-		return nil
-	}
-	return &evidence{}
+	return try
 }
 
-func sampledWait(t *Signals) *evidence {
-	const try = "a stack dump of the server under load, to find the caller"
-	return cmp.Or(t.waitedFor(waitfor.Sleep, try, "a sleep"), t.waitedFor(waitfor.Lock, try, "a lock"))
+func disk(res result, cpu loads, try advice.Advice) *evidence {
+	return waitedFor(res, cpu, waitfor.Disk, "uninterruptible sleep", try...)
 }
 
-// waitedFor returns the evidence if the sampled waits of one kind explain the result.
-func (t *Signals) waitedFor(kind waitfor.Kind, try, unknownCall string) *evidence {
-	const impossible = 2 // times the latency: such a wait goes on without messages too
-	w := t.server.Wait(kind)
-	share := t.share(w.Ns)
-	if !t.ofRate && t.medianNs < float64(LongWait) {
-		share = t.share(w.Ns - w.LongNs)
+func sampledWait(res result, cpu loads) *evidence {
+	try := advice.Say("a stack dump of the server under load, to find the caller")
+	return cmp.Or(waitedFor(res, cpu, waitfor.Sleep, "a sleep", try), waitedFor(res, cpu, waitfor.Lock, "a lock", try))
+}
+
+// waitedFor returns the evidence if the server's sampled waits of one kind explain the result. They need not take most of the time,
+// since the call also takes CPU time, and the thread must be woken.
+func waitedFor(res result, cpu loads, kind waitfor.Kind, unknownCall string, try ...advice.Way) *evidence {
+	w := cpu.server.Wait(kind)
+	share := res.share(w.Ns)
+	if !res.ofRate && res.medianNs < float64(LongWait) {
+		share = res.share(w.Ns - w.LongNs)
 	}
 	// A wait that most messages meet recurs as often as they come, or at least once in the time that one takes.
-	seldom := !t.ofRate && t.perSec(w.Sleeps) < most*min(t.batchesPerSec, float64(time.Second)/t.medianNs)
-	// The wait need not take most of the time, since the call also takes CPU time, and the thread must be woken.
-	if w.Looks < leastLooks || seldom || t.partOfResult(share) < worthAThird || t.occupied < 1 && share/t.occupied > impossible || t.starved() {
+	seldom := !res.ofRate && res.perSec(w.Sleeps) < most*min(res.batchesPerSec, float64(time.Second)/res.medianNs)
+	// One that takes twice as long as there are messages goes on without them too.
+	unrelated := res.occupied < 1 && share > 2*res.occupied
+	if w.Looks < leastLooks || seldom || unrelated || res.partOfResult(share) < worthAThird || cpu.starved() {
 		return nil
 	}
 	who := fmt.Sprintf("%d of its threads wait", w.Threads)
 	if w.Main || w.Threads == 1 {
 		who = phrase.Either(w.Main, "its main thread waits", "one of its threads waits")
 	}
-	return seen(try, "%s in %s for %s", who, cmp.Or(w.Call, unknownCall), t.howLong(share))
+	return seen("%s in %s for %s", who, cmp.Or(w.Call, unknownCall), res.howLong(share)).advising(try...)
 }
 
 // idleServer names a server that holds messages without working on them. The kernel cannot tell a lock or a timer in user space
 // from the wait for work, so everything else that could hold them must be in sight, and be measured not to.
-func idleServer(t *Signals) *evidence {
-	s := t.server
-	if !s.seen() || !t.clients.seen() || !t.networkClear() || t.scope == loaded && !t.bothEndsSeen() && t.closedWindow() == "" || t.mayWaitElsewhere() {
+func idleServer(res result, r *runrecord.Record, cpu loads, conns senders, mayWaitElsewhere bool) *evidence {
+	s, notOnTheWay := cpu.server, conns.clear(res.medianNs) && !receivedOutOfOrder(r.Conns)
+	queueUnseen := res.scope == loaded && !conns.bothEndsSeen() && conns.heldByServer() == 0
+	if !s.seen() || !cpu.clients.seen() || !notOnTheWay || queueUnseen || mayWaitElsewhere {
 		return nil
 	}
-	working := t.share(s.RunNs + s.RunQueueNs + s.Wait(waitfor.Disk).Ns)
+	working := res.share(s.RunNs + s.RunQueueNs + s.Wait(waitfor.Disk).Ns)
 	try := "a stack dump of the server under load, to find what it waits for"
-	if t.Case.System == workload.SystemFelix && !serverWasRunning(t.Record) {
+	if r.Case.System == workload.SystemFelix && !serverWasRunning(r) {
 		try = "--pprof block,mutex --out DIR, and see the stages"
 	}
-	if unread := t.unreadByServer(); t.scope == loaded && unread >= spare && working < most {
-		return seen(try, "it uses %.2f CPUs, with input unread %s of the time", s.cpus, percent(unread))
+	if unread := conns.unreadByServer(); res.scope == loaded && unread >= spare && working < most {
+		return seen("it uses %.2f CPUs, with input unread %s of the time", s.cpus, percent(unread)).saying(try)
 	}
-	// A message may have to wait for halted CPUs to wake, which no counter shows, and for acknowledgements.
-	const wakeups, roundTrips, leastWakeup = 4, 3, 75 * time.Microsecond
-	wakingNs := wakeups * max(optional.OrZero(t.Host.WakeNs), int64(leastWakeup))
-	forAll := func(ns int64) float64 { return t.underWay(float64(ns)) / t.atOnce() }
-	held := t.occupied
-	if t.Rates.OfferedMsgsPerSec != nil { // between its messages, a server that keeps up has nothing to hold
-		held = min(held, t.underWay(t.meanNs))
+	if idle := idleWithMessages(res, r, working+cpu.clients.demand()); idle > 0 {
+		return seen("it holds messages and is idle for %s%s", res.howLong(idle), fullQueueText(r)).saying(try)
 	}
-	idle := held - working - t.clients.demand() - forAll(roundTrips*t.longestRoundTripNs())
-	least := most
-	if t.occupied < spare { // much of the CPU time is then spent between the messages, so that idle is far too low
-		least = most / 2
-	}
-	if t.partOfResult(idle) < least || idle < forAll(wakingNs) {
-		return nil
-	}
-	return seen(try, "it holds messages and is idle for %s%s", t.howLong(idle), t.fullQueueText())
+	return nil
 }
 
-// atOnce returns how many batches are known to share a round trip. Any window of the server may be as small as one.
-func (t *Signals) atOnce() float64 {
-	if t.paced() {
-		return max(1, t.underWay(t.medianNs))
+// idleWithMessages returns the share of the time in which a message is under way, and neither is worked on nor travels. It returns 0
+// unless that is most of the result. working is the share in which server or clients work.
+func idleWithMessages(res result, r *runrecord.Record, working float64) float64 {
+	// A message may have to wait for halted CPUs to wake, which no counter shows, and for acknowledgements.
+	const wakeups, roundTrips, leastWakeup = 4, 3, 75 * time.Microsecond
+	atOnce := 1.0 // the batches that are known to share a round trip; any window of the server may be as small as one
+	if res.paced {
+		atOnce = max(1, res.underWay(res.medianNs))
 	}
-	return 1
+	forAll := func(ns int64) float64 { return res.underWay(float64(ns)) / atOnce }
+	held := res.occupied
+	if r.Rates.OfferedMsgsPerSec != nil { // between its messages, a server that keeps up has nothing to hold
+		held = min(held, res.underWay(res.meanNs))
+	}
+	idle, least := held-working-forAll(roundTrips*pathOf(r).rttNs), most
+	if res.occupied < spare { // much of the CPU time is then spent between the messages, so that idle is far too low
+		least = most / 2
+	}
+	if res.partOfResult(idle) < least || idle < forAll(wakeups*max(optional.OrZero(r.Host.WakeNs), int64(leastWakeup))) {
+		return 0
+	}
+	return idle
 }
 
 // mayWaitElsewhere reports whether messages may rest outside the server, or in one that is stopped from outside, or whether its idle
 // time may lie between stalls.
-func (t *Signals) mayWaitElsewhere() bool {
-	_, overQuota := t.ServerQuota()
-	announced := t.share(optional.OrZero(t.ServerLimits).ThrottledNs)
-	heldBack := overQuota || max(t.mostStolen(), t.stopped.rate, t.throttled.rate, announced) >= negligible
-	lingers := t.Linger() > 0
-	sentLate := float64(optional.OrZero(optional.OrZero(t.Latency.PublishDelay).P50Ns)) > goodPart*t.medianNs
-	return t.onPath() || t.holdsSubscribers() || lingers || t.heldBySubscribers() || t.paced() && sentLate ||
-		heldBack || len(t.decisiveStalls()) > 0 || optional.OrZero(t.ServerSet).Proxy != "" || t.proxied()
+func (t *stretch) mayWaitElsewhere() bool {
+	_, overQuota := ServerQuota(t.Record)
+	stolen := slices.ContainsFunc(t.machines(), func(m machine) bool { return m.steal >= negligible })
+	heldBack := overQuota || stolen || max(t.stopped, t.throttled, t.announced()) >= negligible
+	sentLate := t.paced && float64(optional.OrZero(optional.OrZero(t.Latency.PublishDelay).P50Ns)) > goodPart*t.medianNs
+	inClients := holdsSubscribers(&t.Case.Case) || t.Linger() > 0 || t.senders.heldBySubscribers() || sentLate
+	inRelay := onPath(t.Record, t.observed) || proxied(t.Record) || optional.OrZero(t.ServerSet).Proxy != ""
+	return heldBack || inClients || inRelay || t.stallsDecide()
 }

@@ -1,11 +1,15 @@
 package causes
 
 import (
-	"slices"
+	"math"
+	"strings"
 	"time"
 
+	"felix/internal/plan/advice"
+	"felix/internal/plan/levels"
 	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
+	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 	"felix/internal/small/quantity"
@@ -21,27 +25,36 @@ const (
 	mostWindowShare = 1.5
 )
 
-// boundedRate returns the rate of the deliveries or of the publishes, or 0 if the load has asked for no more.
-func (t *Signals) boundedRate(ofDeliveries bool) float64 {
-	const reached = 0.9
-	rate, copies := optional.OrZero(t.Rates.PublishedMsgsPerSec), 1.0
-	if ofDeliveries {
-		rate, copies = optional.OrZero(t.Rates.DeliveredMsgsPerSec), float64(t.Case.Fanout)
+// boundedRates are in messages/s. Each is 0 if the load has asked for no more.
+type boundedRates struct{ published, delivered float64 }
+
+func boundedRatesOf(r *runrecord.Record) (b boundedRates) {
+	bounded := func(rate *float64, copies float64) float64 {
+		if offered := r.Rates.OfferedMsgsPerSec; offered != nil && optional.OrZero(rate) >= (1-negligible)**offered*copies {
+			return 0
+		}
+		if capacity := r.Rates.CapacityMsgsPerSec; capacity != nil {
+			return *capacity * copies
+		}
+		return optional.OrZero(rate)
 	}
-	switch drain, offered := optional.OrZero(t.Backlog).DrainBytesPerSec, t.Rates.OfferedMsgsPerSec; {
-	case ofDeliveries && drain != nil:
-		return *drain / float64(t.Case.MessageBytes())
-	case !ofDeliveries && t.Case.RunKind().OnlyDrain, offered != nil && rate >= reached**offered*copies:
-		return 0
-	case t.Rates.CapacityMsgsPerSec != nil:
-		return *t.Rates.CapacityMsgsPerSec * copies
+	if !r.Case.RunKind().OnlyDrain {
+		b.published = bounded(r.Rates.PublishedMsgsPerSec, 1)
 	}
-	return rate
+	b.delivered = bounded(r.Rates.DeliveredMsgsPerSec, float64(r.Case.Fanout))
+	if drain := optional.OrZero(r.Backlog).DrainBytesPerSec; drain != nil {
+		b.delivered = *drain / float64(r.Case.MessageBytes())
+	}
+	return b
+}
+
+// onlySubscribersLag reports whether the publishers have kept up with a load whose result is no rate.
+func (b boundedRates) onlySubscribersLag(c *workload.Case) bool {
+	return !c.MeasuresRate() && b.published == 0
 }
 
 // fills reports whether the load would keep more messages under way than a window holds.
-func (t *Signals) fills(messages float64, ofDeliveries bool) bool {
-	c := &t.Case
+func fills(c *workload.Case, messages float64, ofDeliveries bool) bool {
 	inFlight := c.AllPublishers() * c.Inflight * c.Batch
 	if ofDeliveries {
 		inFlight *= c.Fanout
@@ -49,98 +62,124 @@ func (t *Signals) fills(messages float64, ofDeliveries bool) bool {
 	return messages > 0 && (c.Load != workload.LoadClosed || float64(inFlight) > messages)
 }
 
-// computing reports whether work, or the wait for a CPU, takes most of each round trip, so that a larger window would only queue.
-func (t *Signals) computing() bool {
-	near := t.longestRoundTripNs() < int64(handover)
-	return t.scope == loaded && (t.starved() || near && (t.serverLoad().cpus >= max(spare, 2*t.clients.cpus) || t.machineFull()))
-}
-
-func clientWindow(t *Signals) *evidence {
-	for _, w := range t.Windows {
+func clientWindow(c *workload.Case, windows []runrecord.Window, rates boundedRates, computing bool) *evidence {
+	for _, w := range windows {
 		each, size := float64(w.Messages), phrase.Count(w.Messages, "message")
 		if w.Messages == 0 {
-			each, size = float64(w.Bytes)/float64(t.Case.MessageBytes()), quantity.FormatSize(w.Bytes)
+			each, size = float64(w.Bytes)/float64(c.MessageBytes()), quantity.FormatSize(w.Bytes)
 		}
-		all, leastShare := each*float64(w.Count), leastSendingShare
-		if w.Receiving {
-			leastShare = leastReceivingShare
-		}
-		if w.RoundTripNs <= 0 || !t.fills(all, w.Receiving) || t.computing() {
+		all := each * float64(w.Count)
+		if computing || w.RoundTripNs <= 0 || !fills(c, all, w.Receiving) {
 			continue
 		}
+		rate, leastShare, cycle := rates.published, leastSendingShare, time.Duration(w.RoundTripNs)
 		if w.Receiving { // a message keeps its place while the subscriber works on it
-			w.RoundTripNs += int64(t.Case.Slow.LongestTime())
+			rate, leastShare, cycle = rates.delivered, leastReceivingShare, cycle+c.Slow.LongestTime()
 		}
-		carries := all / time.Duration(w.RoundTripNs).Seconds()
-		if share := t.boundedRate(w.Receiving) / carries; share >= leastShare && share <= mostWindowShare {
+		carries := all / cycle.Seconds()
+		if share := rate / carries; share >= leastShare && share <= mostWindowShare {
 			faster := max(1, share) // the result shows that it was refilled sooner than in any round trip that was timed
-			return seen("a larger "+w.Setting, "%d x %s can carry %s msg/s at a round trip of %s",
-				w.Count, size, phrase.Thousands(faster*carries), duration(float64(w.RoundTripNs)/faster))
+			return seen("%d x %s can carry %s msg/s at a round trip of %s",
+				w.Count, size, phrase.Thousands(faster*carries), duration(float64(cycle)/faster)).advising(largerWindow(c, w, windows))
 		}
 	}
 	return nil
 }
 
-// serverWindow goes by the network's round trip, since the time to an ack includes whatever else makes the server slow.
-func serverWindow(t *Signals) *evidence {
-	limits, rate := optional.OrZero(t.ServerLimits), t.boundedRate(false)
-	all := float64(limits.Inflight * min(t.Case.PubConns, t.Case.Publishers))
-	if rate == 0 || !t.fills(all, false) || t.computing() {
-		return nil
+// largerWindow returns the way to raise w. A window in bytes takes those along that it would outgrow, as a stream's does that of its
+// connection.
+func largerWindow(c *workload.Case, w runrecord.Window, all []runrecord.Window) (way advice.Way) {
+	const mostMessages = math.MaxUint16 // in MQTT and in AMQP
+	section, key := settingIn(w.Setting)
+	// The windows of Kafka are products of several settings, so their size is not the level of any.
+	if section == "" || c.System.String() == "kafka" || w.Messages > mostMessages/2 {
+		return advice.Say("a larger " + w.Setting)
 	}
+	if w.Messages > 0 {
+		return advice.Set(section+"."+key, min(ample*w.Messages, mostMessages))
+	}
+	for _, other := range all {
+		if section, key := settingIn(other.Setting); other.Receiving == w.Receiving && other.Bytes >= w.Bytes && other.Bytes < ample*w.Bytes {
+			way = way.Set(section+"."+key, levels.ShortSize(ample*w.Bytes))
+		}
+	}
+	return way
+}
+
+// settingIn splits a setting as records have it, such as "--system-set prefetch". The section is "" if no flag sets it.
+func settingIn(setting string) (section, key string) {
+	flag, key, _ := strings.Cut(setting, "-set ")
+	if section, isFlag := strings.CutPrefix(flag, "--"); isFlag {
+		return section, key
+	}
+	return "", ""
+}
+
+// serverWindow names a window that passes within two round trips. It goes by those of the network, since the time to an ack includes
+// whatever else makes the server slow.
+func serverWindow(c *workload.Case, limits runrecord.ServerLimits, rate float64, rttNs int64, computing bool) *evidence {
 	const few = 4 // so many messages cannot keep both sides busy even over loopback
-	cycleNs, longestNs := all/rate*float64(time.Second), 2*t.longestRoundTripNs()
+	all, longestNs := float64(limits.Inflight*min(c.PubConns, c.Publishers)), 2*rttNs
 	if all <= few {
 		longestNs += int64(handover)
 	}
-	if cycleNs > float64(longestNs) {
+	cycleNs := all / rate * float64(time.Second)
+	if computing || rate == 0 || !fills(c, all, false) || cycleNs > float64(longestNs) {
 		return nil
 	}
-	return seen("a larger "+limits.InflightSetting, "its %s allows %s in each round trip of %s",
-		limits.InflightName, phrase.Count(limits.Inflight, "message"), duration(cycleNs))
+	return seen("its %s allows %s in each round trip of %s", limits.InflightName, phrase.Count(limits.Inflight, "message"), duration(cycleNs)).
+		advising(largerWindow(c, runrecord.Window{Setting: limits.InflightSetting, Messages: int64(limits.Inflight)}, nil))
 }
 
-func lead(t *Signals) *evidence {
-	l := t.Rates.Lead
-	if l == nil {
+// lead names a lead that passes once in a round trip. One that does not bind is at least twice of what passes in the shortest.
+func lead(c *workload.Case, rates *runrecord.Rates, conns senders, rttNs int64, computing bool) *evidence {
+	l := optional.OrZero(rates.Lead)
+	passes := optional.OrZero(rates.PublishedBytesPerSec) * time.Duration(l.RoundTripNs).Seconds()
+	binds := l.WaitShare >= most && passes >= spare*float64(l.MeanBytes) && l.RoundTripNs <= 2*rttNs
+	if computing || !l.Limited && !binds {
 		return nil
 	}
-	// A lead that does not bind is at least twice of what passes in the shortest round trip.
-	passes := optional.OrZero(t.Rates.PublishedBytesPerSec) * time.Duration(l.RoundTripNs).Seconds()
-	binds := l.Limited || l.WaitShare >= most && passes >= spare*float64(l.MeanBytes) && l.RoundTripNs <= 2*t.longestRoundTripNs()
-	binds = binds && !t.computing() || t.leadIsThin()
-	if !binds || t.unreadByServer() >= most || slices.ContainsFunc(t.senders, func(s sender) bool { return s.loses() }) {
+	return heldByLead(c, l, conns)
+}
+
+// thinLead names a lead that leaves each client so little that the CPUs are busy with small sends and with waking each other. Server
+// and clients pay alike for those, unlike for a server that is slow by itself. With 600 B for each of 80 streams, Felix had a tenth
+// of its rate, and with 12 kB six tenths.
+func thinLead(c *workload.Case, rates *runrecord.Rates, conns senders, cpu loads, otherPrograms bool) *evidence {
+	const thinBytes, packetBytes = 16 << 10, 1200
+	l := optional.OrZero(rates.Lead)
+	payAlike := cpu.machine.full() && cpu.anyServer().cpus < 2*cpu.clients.cpus && !otherPrograms
+	if l.WaitShare < most || !payAlike {
 		return nil
 	}
-	try := "a larger --lead"
-	switch {
-	case t.Case.Lead > 0:
-	case t.Case.Load == workload.LoadFlood: // see runsize.FloodLead
-		try = "a --duration, with which nothing holds the flood back"
-	case l.MostAssumed && l.MeanBytes > l.MostBytes/2:
-		try = "--broker-admin, so that the bench can see whether the broker would drop more"
-	case l.MostBytes > 0 && l.MeanBytes > l.MostBytes/2:
-		try = "a higher limit for slow subscribers in the server, or --lead"
-	case t.leadIsThin(): // see runsize.LongestLeadSlack
-		try += ", or a longer --duration"
-	default:
-		try += ", or a longer --warmup"
+	each := l.MeanBytes / int64(runsize.LeadShares(c))
+	belowAutomatic := float64(l.MeanBytes) < spare*optional.OrZero(rates.PublishedBytesPerSec)*runsize.LeadSlack(c).Seconds()
+	singleMessages := c.Batch == 1 && each < int64(2*c.MessageBytes()) && c.MessageBytes() < packetBytes
+	if max(each, int64(c.Batch*c.MessageBytes())) >= thinBytes || !belowAutomatic && !singleMessages {
+		return nil
+	}
+	return heldByLead(c, l, conns)
+}
+
+// heldByLead returns the evidence of both rules, unless a slow server or lost packets are why the publishers wait.
+func heldByLead(c *workload.Case, l runrecord.Lead, conns senders) *evidence {
+	if conns.unreadByServer() >= most || conns.lose() {
+		return nil
 	}
 	const kib = 1 << 10
-	return seen(try, "%s hold them for %s of the time (round trip %s)",
-		quantity.FormatSize((l.MeanBytes+kib-1)/kib*kib), percent(l.WaitShare), phrase.Duration(l.RoundTripNs))
-}
-
-// leadIsThin reports whether the lead leaves each client so little that the CPUs are busy with small sends and with waking each
-// other. Server and clients pay alike for those, unlike for a server that is slow by itself. With 600 B for each of 80 streams,
-// Felix had a tenth of its rate, and with 12 kB six tenths.
-func (t *Signals) leadIsThin() bool {
-	const thinBytes, packetBytes = 16 << 10, 1200
-	l, c := t.Rates.Lead, &t.Case.Case
-	each := l.MeanBytes / int64(runsize.LeadShares(c))
-	smallSends := max(each, int64(c.Batch*c.MessageBytes())) < thinBytes
-	belowAutomatic := float64(l.MeanBytes) < spare*optional.OrZero(t.Rates.PublishedBytesPerSec)*runsize.LeadSlack(c).Seconds()
-	singleMessages := c.Batch == 1 && each < int64(2*c.MessageBytes()) && c.MessageBytes() < packetBytes
-	payAlike := t.scope == loaded && t.machineFull() && t.serverLoad().cpus < 2*t.clients.cpus && otherPrograms(t) == nil
-	return l.WaitShare >= most && smallSends && (belowAutomatic || singleMessages) && payAlike
+	size := (l.MeanBytes + kib - 1) / kib * kib
+	e := seen("%s hold them for %s of the time (round trip %s)", quantity.FormatSize(size), percent(l.WaitShare), phrase.Duration(l.RoundTripNs))
+	larger := ample * size
+	switch nearMost := l.MeanBytes > l.MostBytes/2; {
+	case c.Lead > 0:
+	case c.Load == workload.LoadFlood: // see runsize.FloodLead
+		return e.advising(advice.Set("duration", "10s").Without("total").Noting("with which nothing holds the flood back"))
+	case nearMost && l.MostAssumed:
+		return e.saying("--broker-admin, so that the bench can see whether the broker would drop more")
+	case nearMost && l.MostBytes > 0:
+		return e.saying("a higher limit for slow subscribers in the server, or --lead")
+	case l.MostBytes > 0:
+		larger = min(larger, l.MostBytes)
+	}
+	return e.advising(advice.Set("lead", workload.Lead(larger)))
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"felix/internal/plan/advice"
 	"felix/internal/plan/levels"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -132,50 +133,37 @@ func (w *Work) Evidence() string {
 }
 
 // Remedy says what would carry more.
-func (w *Work) Remedy() string {
+func (w *Work) Remedy() advice.Advice {
 	traits, members := w.c.System.Traits(), w.c.Members()
 	traits.Groups = traits.Groups || members > 1 // traits are known only where the driver is
 	traits.Partitions = traits.Partitions || w.idle > 0
 	switch uneven := w.uneven() || w.idle > 0; {
 	case uneven && traits.Partitions && w.c.PartitionCount()%members != 0:
-		return fmt.Sprintf("--partitions %d, the same number for each member", members*(w.c.PartitionCount()/members+1))
+		return advice.Advice{advice.Set("partitions", members*(w.c.PartitionCount()/members+1)).Noting("the same number for each member")}
 	case uneven:
-		return "a smaller prefetch or more keys, which spread the messages over the members"
-	case w.Offered == 0 || workload.Has(w.c, workload.PlannedOverrun):
-		return phrase.Either(traits.Groups, "a larger --group-size", "more --streams") + ", or a shorter time"
+		return advice.Advice{advice.Say("a smaller prefetch or more keys, which spread the messages over the members")}
 	}
-	// A queue empties only if its workers have time to spare.
-	needed := int(math.Ceil(w.Offered * w.Each.Seconds() / spare))
-	text := fmt.Sprintf("--streams %d", needed*w.c.Streams)
+	needed, less := 4*members, "a shorter time in --slow"
+	if w.Offered > 0 && !workload.Has(w.c, workload.PlannedOverrun) { // a queue empties only if its workers have time to spare
+		each := time.Duration(spare * float64(members) / w.Offered * float64(time.Second))
+		needed, less = int(math.Ceil(w.Offered*w.Each.Seconds()/spare)), "at most "+phrase.Duration(int64(min(each, w.Each)))+" a message"
+	}
+	more := advice.Set("streams", needed*w.c.Streams)
 	if traits.Groups {
 		needed = max(needed, members+1)
-		text = fmt.Sprintf("--group-size %d", needed)
+		more = advice.Set("group_size", needed)
 	}
 	if traits.Groups && traits.Partitions {
-		text += fmt.Sprintf(" --partitions %d", needed)
+		more = more.Set("partitions", needed)
 	}
-	each := time.Duration(spare * float64(members) / w.Offered * float64(time.Second))
-	return text + ", or at most " + phrase.Duration(int64(min(each, w.Each))) + " a message"
+	return advice.Advice{more, advice.Say(less)}
 }
 
-// workingSubscribers names the time for each message if that has set the rate, or makes most of the latency.
-func workingSubscribers(t *Signals) *evidence {
-	w, c := WorkOf(t.Record), &t.Case
-	if w == nil {
+// workingSubscribers names the time for each message if that has set the rate. delivered is that of the stretch of the result, which
+// may be a part of the run. w may be nil.
+func workingSubscribers(res result, w *Work, delivered float64) *evidence {
+	if w == nil || !res.ofRate || !w.Limits() && !about(delivered/float64(w.c.Fanout), w.c.WorkCapacity()) {
 		return nil
 	}
-	reached := t.boundedRate(true) / float64(c.Fanout) // in the stretch of the result, which may be a part of the run
-	if capacity := c.WorkCapacity(); t.ofRate && (w.Limits() || capacity > 0 && reached >= usedUp*capacity && reached*usedUp <= capacity) {
-		return seen(w.Remedy(), "%s", w.Evidence())
-	}
-	each := levels.ShortDuration(w.Each)
-	earlierInBatch := float64((c.Batch - 1) / c.Members() / 2) // for the median message
-	switch sentLate := optional.OrZero(optional.OrZero(t.Latency.PublishDelay).P50Ns); {
-	case t.ofRate || float64(sentLate) > goodPart*t.medianNs:
-	case t.Case.RunKind().End.RoundTrip && float64(w.Each) >= most*t.medianNs:
-		return seen("a shorter time in --slow", "a responder takes %s of each round trip", each)
-	case c.Batch > 1 && earlierInBatch*float64(w.Each) >= most*t.medianNs:
-		return seen("a smaller --batch", "a message waits for those before it in its batch, which take %s each (--slow)", each)
-	}
-	return nil
+	return seen("%s", w.Evidence()).advising(w.Remedy()...)
 }

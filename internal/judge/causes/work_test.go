@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"felix/internal/plan/advice"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 )
@@ -20,7 +21,7 @@ func TestWhenWorkIsTheLimit(t *testing.T) {
 		window, median time.Duration
 		remedy         string // "" if the subscribers are not the limit
 	}{
-		{"the load is too much", "*:5ms", 1000, []int64{500, 500}, 2500 * milli, 700 * milli, "--group-size 8, or at most 1400 us a message"},
+		{"the load is too much", "*:5ms", 1000, []int64{500, 500}, 2500 * milli, 700 * milli, "--group-size 8; or at most 1400 us a message"},
 		{"they keep up", "*:5ms", 200, []int64{100, 100}, time.Second, milli, ""},
 		{"the server carries a little less than the load", "*:5ms", 370, []int64{1850, 1850}, 10_600 * milli, 300 * milli, ""},
 		{
@@ -38,7 +39,7 @@ func TestWhenWorkIsTheLimit(t *testing.T) {
 		r.Subscribers = []runrecord.Subscriber{{Members: tt.members, Delivered: tt.members[0] + tt.members[1], P50Ns: new(int64(tt.median))}}
 		remedy := ""
 		if w := WorkOf(&r); w.Limits() {
-			remedy = w.Remedy()
+			remedy = w.Remedy().Text(advice.AsFlags)
 		}
 		if d := cmp.Diff(tt.remedy, remedy); d != "" {
 			t.Errorf("%s: %s", tt.why, d)

@@ -104,7 +104,7 @@ func (d *divider) clientStagesNs() float64 {
 
 // runQueueNs returns for how long the server has waited for a CPU, or NaN.
 func runQueueNs(r *runrecord.Record) float64 {
-	if ns, ok := causes.Of(r).ServerRunQueueNs(); ok {
+	if ns, ok := causes.ServerRunQueueNs(r); ok {
 		return float64(ns)
 	}
 	return math.NaN()
@@ -113,9 +113,9 @@ func runQueueNs(r *runrecord.Record) float64 {
 // roundTrip estimates the delay of the network.
 func (d *divider) roundTrip() Part {
 	part := Part{Kind: PartNetwork}
-	hasPath := func(r *runrecord.Record) bool { return !causes.Of(r).QUICOnLoopback() }
+	hasPath := func(r *runrecord.Record) bool { return !causes.QUICOnLoopback(r) }
 	if d.effect.IsLatency() && slices.ContainsFunc(d.slower, hasPath) && !d.wakeupsExplainNetwork() {
-		part.Ns = d.rise(func(r *runrecord.Record) float64 { return optional.OrNaN(optional.NonZero(causes.Of(r).DistanceNs())) })
+		part.Ns = d.rise(func(r *runrecord.Record) float64 { return optional.OrNaN(optional.NonZero(causes.DistanceNs(r))) })
 	}
 	return part
 }

@@ -40,7 +40,7 @@ func (d *divider) waiting(kind waitfor.Kind) Part {
 func (d *divider) blockedOutput() Part {
 	part := d.profiledWaits(waitfor.File)
 	part.Ns -= d.delayed * medianOf(d.slower, perPublished(func(r *runrecord.Record) float64 {
-		disk, _ := causes.Of(r).ServerWait(waitfor.Disk) // if it is unknown, so is the run queue
+		disk, _ := causes.ServerWait(r, waitfor.Disk) // if it is unknown, so is the run queue
 		return cpuNs(r, ServerProcess) + runQueueNs(r) + float64(disk.Ns)
 	}))
 	if part.Call != "write" { // a read may wait for work
@@ -52,7 +52,7 @@ func (d *divider) blockedOutput() Part {
 
 func (d *divider) recordedWaits(kind waitfor.Kind) (part Part) {
 	part.Ns = d.delayed * d.rise(perPublished(func(r *runrecord.Record) float64 {
-		wait, sampled := causes.Of(r).ServerWait(kind)
+		wait, sampled := causes.ServerWait(r, kind)
 		if !sampled {
 			return math.NaN()
 		}
@@ -63,7 +63,7 @@ func (d *divider) recordedWaits(kind waitfor.Kind) (part Part) {
 	}))
 	calls := map[string]int{}
 	for _, r := range d.slower {
-		wait, _ := causes.Of(r).ServerWait(kind) // without looks if it is unknown
+		wait, _ := causes.ServerWait(r, kind) // without looks if it is unknown
 		calls[wait.Call] += int(wait.Looks)
 	}
 	if len(calls) > 0 {

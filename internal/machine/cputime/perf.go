@@ -104,6 +104,12 @@ func newProfileBuilder() *profileBuilder {
 	}
 }
 
+// UnnamedIn returns the program or library whose code without symbols a function of a profile stands for.
+func UnnamedIn(function string) (object string, ok bool) {
+	object, ok = strings.CutPrefix(function, unknownPrefix+" in ")
+	return strings.TrimSuffix(object, "]"), ok
+}
+
 // appendFrame appends the frame that a line of perf script describes to a stack. It reports whether the line is a frame.
 func (b *profileBuilder) appendFrame(stack []*profile.Location, line string) ([]*profile.Location, bool) {
 	// A caller's address is the one after its call, which may belong to another line.

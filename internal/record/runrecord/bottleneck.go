@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"felix/internal/plan/advice"
 	"felix/internal/small/phrase"
 )
 
@@ -21,6 +22,7 @@ type Bottleneck struct {
 	Unseen   []string       `json:"unseen,omitempty"`    // what was not measured, if the bottleneck is unknown
 	Open     []string       `json:"open,omitempty"`      // what was measured, and is neither proved nor ruled out
 	Also     *SecondCause   `json:"also,omitempty"`      // another cause that is large too
+	Advice   advice.Advice  `json:"advice,omitempty"`    // Try as a value, if a change of the case helps
 }
 
 // SecondCause is a cause that is large beside the Bottleneck.

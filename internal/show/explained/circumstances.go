@@ -37,7 +37,7 @@ func limitsReached(side string, trials []*runrecord.Record) (sentences []string)
 	var throttled, killed int
 	var cores float64
 	for _, r := range trials {
-		if quota, reached := causes.Of(r).ServerQuota(); reached {
+		if quota, reached := causes.ServerQuota(r); reached {
 			throttled, cores = throttled+1, quota.LimitCores
 		}
 		if r.Has(finding.CodeOutOfMemory) {

@@ -55,7 +55,7 @@ func TestSubscribersThatCannotKeepUpAreNamed(t *testing.T) {
 		want := finding.Findings{{
 			Code: finding.CodeSubscribersBusy, Blame: finding.BlameCase, Invalidates: true,
 			Text: "subscribers-busy: at 5ms a message (--slow), a subscriber takes at most 200 msg/s, and the load brings 1000 msg/s",
-			Hint: "lower --rate, or try --streams 8, or at most 700 us a message",
+			Hint: "lower --rate, or try --streams 8; or at most 700 us a message",
 		}}
 		if d := cmp.Diff(want, r.AllFindings().Reasons()); d != "" {
 			t.Error(d)

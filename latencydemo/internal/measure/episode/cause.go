@@ -25,7 +25,7 @@ func (f *finder) explain(st *stretch, usual *causes.Usual) (cause runrecord.Epis
 		final = final && usual.IsFinal(s)
 	}
 	if cause == runrecord.EpisodeUnknown && st.lostNs > s.ExcessNs {
-		s = causes.Stall{Span: st.Span, ExcessNs: st.lostNs, Many: true, LowRate: st.rate != nil}
+		s = causes.Stall{Span: st.Span, ExcessNs: st.lostNs, Many: true}
 		cause, e = usual.Blame(s)
 		final = final && usual.IsFinal(s)
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"felix/internal/judge/causes"
+	"felix/internal/plan/advice"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
@@ -36,7 +37,7 @@ func (j *judgement) judgeWork(r *runrecord.Record) {
 	switch j.Case.Load {
 	case workload.LoadOpen:
 		f.Text += ", and " + load + " brings " + phrase.Thousands(w.Offered) + " msg/s"
-		f.Hint = "lower --rate, or try " + w.Remedy()
+		f.Hint = "lower --rate, or try " + w.Remedy().Text(advice.AsFlags)
 	case workload.LoadSaturate:
 		f.Text += ", so over a quarter of the run waited in buffers"
 		f.Hint = "give a longer --duration or none, or a smaller --lead or --batch"

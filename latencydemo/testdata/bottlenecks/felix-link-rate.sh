@@ -1,0 +1,2 @@
+# want: network-bandwidth
+measure --rate max --payload 4KiB --link "rtt=2ms$(either ,rate=20mbit)"

@@ -1,0 +1,3 @@
+# want: clients
+nats
+measure --rate max --slow "*:$(either 1ms 10us)"

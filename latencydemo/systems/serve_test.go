@@ -35,12 +35,15 @@ func TestServerIsAskedToEnd(t *testing.T) {
 
 // A command with {cert} is driven over TLS. If its server fails, the record must have more than the last line of the output.
 func TestServerThatFails(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "fail now")
+	file, lastWords := filepath.Join(t.TempDir(), "fail now"), filepath.Join(t.TempDir(), "last words")
+	if err := os.WriteFile(lastWords, []byte("the cause\ngoodbye\n"), 0o644); err != nil { // in the command, they could be secrets
+		t.Fatal(err)
+	}
 	command := fmt.Sprintf(`cd {dir} || exit
 redis-server --bind {host} --port 0 --tls-port {port} --tls-cert-file {cert} --tls-key-file {key} \
   --tls-auth-clients no >/dev/null 2>&1 &
 until [ -e '%s' ]; do sleep 0.02; done
-echo the cause; echo goodbye; exit 3`, file)
+cat '%s'; exit 3`, file, lastWords)
 	r := runServed(t, command, runplan.Sizes{Duration: 30 * time.Second}, func(p runplan.Progress) {
 		if p.Phase == runplan.PhaseMeasure {
 			if err := os.WriteFile(file, nil, 0o644); err != nil {

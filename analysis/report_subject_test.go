@@ -9,6 +9,7 @@ import (
 	"felix/internal/judge/gate"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/deployment"
+	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
@@ -34,6 +35,7 @@ func writeArms(t *testing.T, kind string, edit func(*gate.Arm, *runrecord.Record
 			r.Config = runrecord.Config{System: map[string]runrecord.Setting{
 				"appendfsync": {Value: level, From: runrecord.ToldByServer}, "appendonly": {Value: "yes", From: runrecord.ToldByServer},
 			}}
+			arm.From, arm.Grid = "binary latencydemo", &grid.Grid{Cells: []workload.PlannedCase{{Case: r.Case.Case}}}
 			edit(&arm, r)
 			all = append(all, r)
 		}
@@ -66,6 +68,20 @@ func TestPageSaysWhatWasCompared(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestPageWithoutCountedTrialsNamesThePlannedLoad(t *testing.T) {
+	onlyWarmUp := func(_ *gate.Arm, r *runrecord.Record) { r.Pair = new(0) }
+	_, page := reportOn(t, writeArms(t, gate.KindRank, onlyWarmUp, "a", "b"))
+	wantAll(t, "the page", wordsOf(page), "redis · messages of 1 KiB, 2000 msg/s", "a env.FSYNC=everysec b env.FSYNC=always")
+}
+
+func TestPageOfAnOlderSessionShowsWhatTheServerReallyHad(t *testing.T) {
+	_, page := reportOn(t, writeArms(t, gate.KindAB, func(a *gate.Arm, r *runrecord.Record) {
+		a.Set = []string{strings.Replace(a.Set[0], "env.FSYNC", "system.appendfsync", 1)}
+		r.Config.System["appendfsync"] = runrecord.Setting{Value: "everysec", From: runrecord.ToldByServer}
+	}, "base", "head"))
+	wantAll(t, "the page", wordsOf(page), "base system.appendfsync=everysec head system.appendfsync=always; the server reports appendfsync=everysec")
 }
 
 func TestFirstLinesNameWhatNobodyGot(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"felix/internal/judge/gate"
 	"felix/internal/plan/casekey"
 	"felix/internal/plan/workload"
+	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/show/doc"
 	"felix/internal/small/optional"
@@ -40,12 +41,18 @@ func (sr *Report) addSubject(p *Page) {
 	default:
 		sides = sidesOfArms(sr.sessions[0], x)
 	}
-	system := sr.joinDistinct(systemText)
+	cells := sr.cells()
+	if len(cells) == 0 && x != nil {
+		cells = plannedCells(x)
+	}
+	system := strings.Join(phrase.Distinct(phrase.Each(cells, func(c bycase.MeasuredCase) string { return systemText(&c) })), "; ")
 	revision := func(s side) []string { return []string{s.revision} }
 	if shared := sharedBy(sides, revision); len(shared) > 0 && shared[0] != "" {
 		system += " " + shared[0]
 	}
-	p.Measured = system + " · " + loadText(sr.cells(), x != nil && x.ByCapacity)
+	if len(cells) > 0 {
+		p.Measured = system + " · " + loadText(cells, x != nil && x.ByCapacity)
+	}
 	facts := differences(sides)
 	switch {
 	case len(p.Top) == 0, x != nil && x.Range != nil: // a sweep lists its commits
@@ -70,6 +77,16 @@ func experimentOf(s *view.Session) *gate.Experiment {
 	}
 	x, _ := gate.ReadExperiment(s.Session.Dir) // addVerdict has told of an error
 	return x
+}
+
+// plannedCells stands in for the cells of a session that has ended before a trial counted.
+func plannedCells(x *gate.Experiment) (cells []bycase.MeasuredCase) {
+	for _, a := range x.Arms {
+		for _, planned := range optional.OrZero(a.Grid).Cells {
+			cells = append(cells, bycase.MeasuredCase{Case: runrecord.CaseOfPlan(&planned)})
+		}
+	}
+	return cells
 }
 
 func sidesOfArms(s *view.Session, x *gate.Experiment) (sides []side) {
@@ -115,7 +132,7 @@ func (sr *Report) sidesOfSessions() (sides []side) {
 		c := sr.comparisons[0]
 		base, head := c.Names()
 		sides[0].name, sides[1].name = "base", "head"
-		if sides[0].revision != sides[1].revision || sides[0].revision == "" {
+		if sides[0].revision != sides[1].revision || sides[0].revision == "" && base != head {
 			sides[0].revision, sides[1].revision = withSubject(base, c.Base), withSubject(head, c.Head)
 		}
 	}
@@ -141,7 +158,8 @@ func differences(sides []side) (facts doc.Facts) {
 	for _, terms := range []func(side) []string{ofUser, from} {
 		for _, s := range sides {
 			texts := phrase.FirstFew(ownOf(s, sides, terms), mostTerms)
-			if own := ownOf(s, sides, reported); oneSystem && len(own) > 0 { // of two systems, all would differ
+			own := phrase.Distinct(append(ownOf(s, sides, reported), contradicting(s.given, reported(s))...))
+			if oneSystem && len(own) > 0 { // of two systems, all would differ
 				texts = append(texts, "the server reports "+strings.Join(phrase.FirstFew(own, mostTerms), " "))
 			}
 			facts = append(facts, doc.Fact{Label: s.name, Text: strings.Join(texts, "; ")})
@@ -157,9 +175,20 @@ func differences(sides []side) (facts doc.Facts) {
 	return nil
 }
 
-// sharedBy returns the terms that all sides with trials have.
+// contradicting returns the reported settings that were given with another value. Older releases have measured such sides.
+func contradicting(given, reported []string) []string {
+	return slices.DeleteFunc(reported, func(setting string) bool {
+		name, _, _ := strings.Cut(setting, "=")
+		isGiven := slices.ContainsFunc(given, func(g string) bool { return strings.HasPrefix(g, "system."+name+"=") })
+		return !isGiven || slices.Contains(given, "system."+setting)
+	})
+}
+
+// sharedBy returns the terms that all sides have. A side without trials does not count beside others.
 func sharedBy(sides []side, terms func(side) []string) []string {
-	sides = slices.DeleteFunc(slices.Clone(sides), func(s side) bool { return len(s.cells) == 0 })
+	if measured := slices.DeleteFunc(slices.Clone(sides), func(s side) bool { return len(s.cells) == 0 }); len(measured) > 0 {
+		sides = measured
+	}
 	if len(sides) == 0 {
 		return nil
 	}

@@ -67,9 +67,15 @@ func Describe(c workload.Case) string {
 // DescribeLoad is Describe without the system, the settings, and the given factors.
 func DescribeLoad(c workload.Case, without ...string) string {
 	shape, rest := shapeOf(c)
-	return joinParts(append([]string{shape}, plainTerms(rest.Without(without...).Except(func(t casekey.Term) bool {
-		return workload.FindFactor(t.Factor) == nil || t.Factor == "topology" && c.Topology == workload.TopologyExternal
-	}))...))
+	rest = rest.Without(without...).Without("awake").Except(func(t casekey.Term) bool {
+		return workload.FindFactor(t.Factor) == nil || t.Factor == "topology" && c.Topology == workload.TopologyExternal ||
+			t.Factor == "load" && c.Load == workload.LoadOpen // its rate says so
+	})
+	parts := append([]string{shape}, plainTerms(rest.Without("acks"))...)
+	if acks := rest.Level("acks"); acks != "" {
+		parts = append(parts, phrase.Either(c.Acks == workload.AcksNone, "no acks", "an ack "+strings.ReplaceAll(acks, "_", " ")))
+	}
+	return joinParts(parts)
 }
 
 // shapeOf words the size of the messages and batches, and returns the other terms but the system.

@@ -30,35 +30,3 @@ func fullQueueText(r *runrecord.Record) string {
 	}
 	return ""
 }
-
-// Handover is a point on the way through Felix at which one component can block on the next.
-type Handover struct {
-	Waiter, WaitsFor string
-	Queue            string // the checkpoint between them, or else
-	Writer           string // the role of the end of the connection between them
-}
-
-// Handovers are in order from publishers to subscribers. A feeder passes the messages of one subscriber to the writer of its connection.
-var Handovers = []Handover{
-	{"the publishers", "the publishing client", "client admission", ""},
-	{"the publishers", "the publishing client", "client queue", ""},
-	{"the publishing client", "the connection to the broker, or the broker", "", "publisher"},
-	{"the broker's ingress", "the broker's publish queue", "ingress admission", ""},
-	{"the broker's ingress", "the broker's publish queue", "publish queue", ""},
-	{"the broker's publish queue", "the broker's feeders", "subscriber queue", ""},
-	{"the broker's feeders", "the broker's writers", "writer queue", ""},
-	{"the broker's writers", "the connections to the subscribers, or the subscribers", "", roleServer},
-}
-
-// blockedAt returns the share of the time for which the waiter of h was blocked. Several that wait at once make it more than 1.
-func blockedAt(r *runrecord.Record, h Handover) float64 {
-	countedNs := optional.Or(r.CostNs, r.Rates.WindowNs)
-	if i := slices.IndexFunc(r.Checkpoints, func(q runrecord.Checkpoint) bool { return q.Name == h.Queue }); i >= 0 {
-		return ratio(optional.OrZero(r.Checkpoints[i].BlockedNs), countedNs)
-	}
-	conns := sendersOf(r, length(countedNs))
-	if i := slices.IndexFunc(conns, func(s sender) bool { return s.Role == h.Writer }); i >= 0 {
-		return ratio(optional.OrZero(conns[i].WriteBlockedNs), countedNs)
-	}
-	return 0
-}

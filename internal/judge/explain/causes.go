@@ -50,7 +50,7 @@ func (c *Case) explainEffect(effect *Effect, stages, counters []Change) {
 	c.Where = c.likelyPlaces(effect, c.candidates(stages, counters))
 	if c.Throughput {
 		trials := optional.OrZero(c.Trials)
-		c.BaseBottleneck, c.HeadBottleneck = causes.LimitOf(trials.Base), causes.LimitOf(trials.Head)
+		c.BaseBottleneck, c.HeadBottleneck = causes.OfAll(trials.Base), causes.OfAll(trials.Head)
 	}
 }
 
@@ -233,15 +233,18 @@ func (c *Change) causalRank() Kind {
 	return c.quantity.kind
 }
 
-// pathIndex returns the position of the change in causes.Handovers, or -1 if the change is not a wait
-// on the message path.
+// handovers are the queues and connections on the way through Felix at which one component can block on the next, in order from
+// publishers to subscribers.
+var handovers = []string{
+	"client admission", "client queue", toBroker, "ingress admission", "publish queue", "subscriber queue", "writer queue", toSubscribers,
+}
+
+// pathIndex returns the position of the change in handovers, or -1 if the change is not a wait on the message path.
 func (c *Change) pathIndex() int {
-	return slices.IndexFunc(causes.Handovers, func(h causes.Handover) bool {
-		if direction, writes := map[string]string{runrecord.RolePublisher: toBroker, runrecord.RoleBroker: toSubscribers}[h.Writer]; writes {
-			return c.quantity.name == writeTime && c.quantity.at == direction
-		}
-		return c.quantity.name == fullTime && c.quantity.at == h.Queue
-	})
+	if c.quantity.name != writeTime && c.quantity.name != fullTime {
+		return -1
+	}
+	return slices.Index(handovers, c.quantity.at)
 }
 
 // stageTime is the name of the quantity that measures the time spent in a stage.

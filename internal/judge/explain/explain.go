@@ -68,10 +68,10 @@ type Case struct {
 	Episodes *EpisodeSides `json:"episodes,omitempty"`
 
 	// Step 2: what is responsible. The bottlenecks are known only for a rate that changed.
-	Where          []Change      `json:"where"`     // places that can account for the effect, most likely first
-	BaseBottleneck *causes.Limit `json:"base_busy"` // nil if nothing is blocked for long
-	HeadBottleneck *causes.Limit `json:"head_busy"` // likewise
-	Code           *Code         `json:"code"`      // functions whose CPU time changed; nil without CPU profiles
+	Where          []Change       `json:"where"`     // places that can account for the effect, most likely first
+	BaseBottleneck *causes.Common `json:"base_busy"` // nil unless most trials have one
+	HeadBottleneck *causes.Common `json:"head_busy"` // likewise
+	Code           *Code          `json:"code"`      // functions whose CPU time changed; nil without CPU profiles
 
 	// Site is the function that accounts for a change in memory. It is nil unless the profiles show one.
 	Site *Site `json:"site,omitempty"`

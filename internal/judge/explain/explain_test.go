@@ -362,11 +362,11 @@ func TestOneSideFallsBehind(t *testing.T) {
 	for range 5 {
 		all.HeadInvalid = append(all.HeadInvalid, m.throughput(func(r *runrecord.Record) {
 			r.Valid, r.Reasons = false, []string{"buffer-absorbed: the slowest subscriber was up to 6 MB behind"}
-			r.Checkpoints[1].BlockedNs = m.vary(1.6e9, 0.01)
+			r.Bottleneck = &runrecord.Bottleneck{Code: runrecord.BottleneckUnknown, Evidence: "the subscriber queue (5) is full"}
 		}))
 	}
 	all.BaseEnded, all.HeadEnded = 6, 6
-	const limit = "their limit is the broker's feeders; share of the time spent waiting: the broker's publish queue 8"
+	const limit = "their limit is unknown: the subscriber queue (5) is full"
 	if got := text(t, explain.Explain("base", "head", []explain.Trials{all})); strings.Contains(got, limit) {
 		t.Errorf("5 of 6 trials can be chance, but the explanation says:\n%s", got)
 	}

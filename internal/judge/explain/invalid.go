@@ -25,7 +25,7 @@ type Invalid struct {
 	// Steps lists where on the message path the worse side lost messages, largest loss first.
 	Steps []Step `json:"steps"`
 	// Bottleneck is what limited the invalid trials. It is set only if subscribers fell too far behind.
-	Bottleneck *causes.Limit `json:"busy"`
+	Bottleneck *causes.Common `json:"busy"`
 }
 
 // Step is the part of the message path between two counters, such as "read by the broker" and
@@ -59,7 +59,7 @@ func (t *Trials) invalid() *Invalid {
 	}
 	subscribersFellBehind := reasonCounts[string(runsize.GradeBufferAbsorbed)] > 0
 	if subscribersFellBehind {
-		report.Bottleneck = causes.LimitOf(invalidTrials)
+		report.Bottleneck = causes.OfAll(invalidTrials)
 	}
 	return report
 }

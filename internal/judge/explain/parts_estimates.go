@@ -136,19 +136,9 @@ func (d *divider) networkLimit() Part {
 
 // newBottleneck returns a bottleneck that most of the slower trials have, and most of the faster ones lack, or nil.
 func newBottleneck(faster, slower []*runrecord.Record) *runrecord.Bottleneck {
-	mostHave := func(trials []*runrecord.Record, code runrecord.BottleneckCode) bool {
-		n := 0
-		for _, r := range trials {
-			if r.Bottleneck.Known() && r.Bottleneck.Code == code {
-				n++
-			}
-		}
-		return 2*n > len(trials)
+	b, before := causes.OfAll(slower), causes.OfAll(faster)
+	if b == nil || !b.Known() || before != nil && before.Code == b.Code {
+		return nil
 	}
-	for _, r := range slower {
-		if b := r.Bottleneck; b.Known() && mostHave(slower, b.Code) && !mostHave(faster, b.Code) {
-			return b
-		}
-	}
-	return nil
+	return &b.Bottleneck
 }

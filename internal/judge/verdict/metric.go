@@ -116,14 +116,6 @@ func (r *MetricResult) ChangedInSpeed() bool {
 	return (kind == runrecord.RateMetric || kind == runrecord.LatencyMetric || cpu) && r.Metric == r.Metric.Plain() && !r.IsSoak() && r.Finding().Differs()
 }
 
-// BeyondMargin returns the direction of a change that ExceedsMargin. Any other is unclear.
-func (r *MetricResult) BeyondMargin() contrast.Finding {
-	if !r.ExceedsMargin() {
-		return contrast.Unclear
-	}
-	return r.Finding()
-}
-
 // IsJudged reports whether the figure is tested against margins, and not only shown.
 func (r *MetricResult) IsJudged() bool { return r.FailMargin > 0 }
 

@@ -237,9 +237,9 @@ func hasTopic(changes []explain.Change, topic string) bool {
 func limitSentences(c *explain.Case) []string {
 	base, head := c.BaseBottleneck, c.HeadBottleneck
 	switch {
-	case base == nil || head == nil:
+	case base == nil || head == nil || !base.Known() && !head.Known():
 		return nil
-	case base.Name() == head.Name():
+	case base.Code == head.Code:
 		return []string{"the limit is " + head.String()}
 	}
 	return []string{fmt.Sprintf("the limit of %s is %s", c.Base, base), fmt.Sprintf("the limit of %s is %s", c.Head, head)}

@@ -86,6 +86,37 @@ func TestRankingHasItsPage(t *testing.T) {
 	}
 }
 
+func TestLevelsAreDrawnAgainstTheirSetting(t *testing.T) {
+	for levels, wantTicks := range map[string][]string{
+		"1,30,auto": {"30", "no place for prefetch=auto"}, "4KiB,1MiB": {"4 KiB", "1 MiB"}, "50ms,2s": {"50 ms", "2 s"}, "on,off,1": nil,
+	} {
+		s := &store.Session{SessionID: store.NewSessionID(), Kind: store.SessionKindAB, StartedAt: time.Now()}
+		x := gate.Experiment{Kind: gate.KindRank, Set: []string{"system.prefetch=" + levels}, Spec: verdict.Spec{Looks: []int{6}}}
+		var all []*runrecord.Record
+		for i, level := range strings.Split(levels, ",") {
+			name := "prefetch=" + level
+			x.Arms = append(x.Arms, gate.Arm{Name: name, Set: []string{"system." + name}})
+			for round := range 7 {
+				r := casetest.Latency(workload.Case{System: workload.SystemJetStream, Payload: 256}, float64(100<<i+round), casetest.NoAnomalies)
+				r.SessionID, r.Arm, r.Pair, r.Rates.PublishedMsgsPerSec = &s.SessionID, &name, &round, new(float64(int(8000)>>i))
+				all = append(all, r)
+			}
+		}
+		dir, out := writeSession(t, t.TempDir(), s, all), t.TempDir()
+		if err := x.Write(dir); err != nil {
+			t.Fatal(err)
+		}
+		_, pictures := drawn(t, out, "charts", "--session", dir, "--out", out)
+		for _, file := range []string{"ranking-system-prefetch.svg", "ranking-rate-system-prefetch.svg"} {
+			if picture, exists := pictures[file]; exists != (wantTicks != nil) {
+				t.Errorf("%s: %s exists: %v", levels, file, exists)
+			} else if exists {
+				wantAll(t, levels, textOf(picture), append(wantTicks, "against prefetch")...)
+			}
+		}
+	}
+}
+
 func TestRankingOpensInOtherCommands(t *testing.T) {
 	dir, out := writeRanking(t), t.TempDir()
 	for _, args := range [][]string{{"table", "--session", dir}, {"explain", dir}, {"aggregate", "--session", dir, "--cells", "-"}} {

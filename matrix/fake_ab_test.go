@@ -88,6 +88,7 @@ func fakePair(args []string) int {
 			does[what] = true
 		}
 	}
+	does[os.Getenv("FAKE_LEVEL")] = true
 	if *serve != "" { // --repo: the server that was built for the arm tells how fast it is
 		text, err := os.ReadFile(filepath.Join(*serveDir, "built"))
 		if err != nil {
@@ -197,6 +198,12 @@ func fakePair(args []string) int {
 	}
 	if every, _ := sentinel.Every(); every > 0 {
 		r.Speed = &runrecord.Speed{Version: sentinel.Version, PerSec: 250_000, Readings: int64(time.Second / every)}
+	}
+	if does["timer"] {
+		r.Config.SyncPeriodNs, r.Rates.WindowNs = int64(time.Second), int64(sizes.Duration)
+	}
+	if does["erratic"] {
+		worse *= []float64{0.7, 1.4}[seed%2]
 	}
 	if does["link"] {
 		r.Warnings = []string{"the link could not keep up"}

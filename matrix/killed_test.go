@@ -52,6 +52,9 @@ func TestEveryPolicyIsKilledAndResumed(t *testing.T) {
 		{"gate", "head:slow", func(b *bench) []string { return gated(b, "ab --seed 1", noLooks) }, 1, "FAIL", true},
 		{"within", "", func(b *bench) []string { return gated(b, "ab --seed 1 --within 20%", oneCell+noLooks) }, 0, "PASS", true},
 		{"fixed pairs", "", func(b *bench) []string { return bin(b, "aa --seed 1 --pairs 8", "--gate", b.gateFile(oneCell)) }, 0, "", true},
+		{"ranking of levels", "", func(b *bench) []string {
+			return bin(b, "rank redis --seed 1 --rate 1000 --set env.FAKE_LEVEL=crawl,timer,erratic")
+		}, 0, "FAKE_LEVEL=crawl takes", true},
 		{"ranking", "", func(b *bench) []string {
 			return bin(b, "rank --seed 1 --rate 1000", b.server("slow", "slow"), b.server("fast", "fast"), b.server("usual", "usual"))
 		}, 0, "fast", true},

@@ -178,7 +178,7 @@ const helpText = `matrix runs every case of a grid, several trials each, and end
   matrix run --grid quick                 a few minutes, then the table and a report
   matrix run --grid fast --dry-run        the cases and their estimated duration; runs nothing
   matrix run --resume SESSION             continues a session that was stopped
-  matrix rank nats redis --rate 1000      which of these servers is best for a workload?
+  matrix rank nats redis --rate 1000      which server or setting is best for a workload?
   matrix ab main                          is this checkout worse than main?
   matrix ab --head-set broker.KEY=VALUE   is this setting worse?
   matrix aa                               how often does the gate fail without a cause?

@@ -8,6 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/judge/gate"
 	"felix/internal/testkit/racetest"
@@ -116,6 +119,48 @@ func TestRankResumesWithItsSecrets(t *testing.T) {
 	wantNoPassword(t, printed, filepath.Join(b.dir, "s"))
 }
 
+// The timer of one level lengthens the trials of all, and a level that is far behind leaves early. Both hold after a resume.
+func TestRankLevels(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	b := newBench(t, "FAKE_AB=none")
+	b.want(0, `FAKE_LEVEL=crawl is clearly behind`, b.rank("redis", "--set", "env.FAKE_LEVEL=crawl,timer,erratic", "--rate", "1000")...)
+	const ranks = "FAKE_LEVEL=timer=1 FAKE_LEVEL=erratic=1 FAKE_LEVEL=crawl=3"
+	want := map[string]int{"FAKE_LEVEL=crawl": 7, "FAKE_LEVEL=timer": 21, "FAKE_LEVEL=erratic": 21}
+	if diff := cmp.Diff(want, b.wantRanks(ranks)); diff != "" {
+		t.Error(diff)
+	}
+	b.want(0, `recorded`, "rank", "--resume", "s")
+	if diff := cmp.Diff(want, b.wantRanks(ranks)); diff != "" {
+		t.Errorf("after a resume:\n%s", diff)
+	}
+	records, _ := b.records(filepath.Join(b.dir, "s"))
+	for _, r := range records {
+		if got := time.Duration(*r.Case.DurationNs); got != 3*time.Second && *r.Pair > 0 {
+			t.Errorf("round %d of %s lasts %v", *r.Pair, *r.Arm, got)
+		}
+	}
+}
+
+func TestRankLevelsThatAreSecrets(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	b := newBench(t, "FAKE_AB=head:interrupt all:tell-pass")
+	set := "env.DB_PASS=" + servertest.Password + ",Other" + servertest.Password
+	printed := b.want(1, `resume with: matrix rank --resume s --set 'env.DB_PASS=\*\*\*1,\*\*\*2'`,
+		b.rank("redis://"+fakeHeadAddr, "--set", set, "--rate", "1000")...)
+	b.env = append(b.env, "FAKE_AB=all:tell-pass")
+	printed += b.want(2, `stores no secrets`, "rank", "--resume", "s")
+	printed += b.want(2, `--set cannot be used with --resume`, "rank", "--resume", "s", "--set", set+",Third1")
+	printed += b.want(0, `recorded`, "rank", "--resume", "s", "--set", set)
+	for level, want := range map[string]bool{servertest.Password: true, "Other" + servertest.Password: true, "***1": false, "***2": false} {
+		if got := b.state("pass-"+level) != ""; got != want {
+			t.Errorf("a trial has got %s: %v, want %v", level, got, want)
+		}
+	}
+	wantNoPassword(t, printed, filepath.Join(b.dir, "s"))
+}
+
 func TestRankByCapacity(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
@@ -154,6 +199,9 @@ func TestPlansOfOneCase(t *testing.T) {
 		{"rank felix nats --system-set tls=off", 0, `felix: comes last: .*system-set`},
 		{"rank kafka nats --workload w.yaml --scale 0.1", 0, `(?s)producerRate: 500 .*--rate 50.*fanout=2`},
 		{"rank redis nats --limit p99<5ms", 0, `ranks by +the highest rate with p99<5ms`},
+		{"rank --set broker.subscriber_queue_max_bytes=1MiB,1024KiB", 2, `given twice`},
+		{"rank --set acks=auto,per_message", 2, `are the same`},
+		{"rank --set client.publish_queue_depth=8,64 --set env.GOGC=50", 0, `publish_queue_depth=8: felix.*\n.*publish_queue_depth=64: felix`},
 		{"rank redis nats --payload 3", 2, `^matrix: --payload 3: every message`},
 		{"rank redis nats --trials 2", 2, `--trials 2: want \d+ to`},
 		{"rank redis nats --budget 1s", 0, `rounds +6 with`},

@@ -107,6 +107,12 @@ type BacklogLimiter interface {
 	MaxBacklog(t *Trial) int64
 }
 
+// Syncer is an optional interface for a Driver whose server can sync its files by a timer. A trial of a ranking spans several periods.
+type Syncer interface {
+	// SyncPeriod returns the period of that timer, or 0 if there is none or it is only assumed.
+	SyncPeriod(t *Trial) time.Duration
+}
+
 // Tuner is an optional interface for a Driver whose Serve departs from the server's defaults in more than its Settings.
 type Tuner interface {
 	// Tuned returns each departure that can move a figure, as NAME=VALUE. A ranking shows them.

@@ -45,13 +45,18 @@ func (q *Question) figure(s *cellSet) Figure {
 		}
 		return &Trials{About: about, Panels: []TrialPanel{panel}}
 	}
-	f := &Levels{About: about, Measure: strings.ToLower(kind.Heading), Unit: kind.unit, Factor: q.Factor, XUnit: Count}
-	hasUnit := slices.ContainsFunc(q.Levels, func(level string) bool { return strings.HasSuffix(level, "B") })
-	if hasUnit || q.Factor == payloadFactor || strings.HasSuffix(q.Factor, "_size") || strings.HasSuffix(q.Factor, "_bytes") {
-		f.XUnit = Bytes
-	}
+	f := &Levels{About: about, Measure: strings.ToLower(kind.Heading), Unit: kind.unit, Factor: q.Factor, XUnit: unitOfAmounts(q.Factor, q.Levels)}
 	for _, c := range s.cells {
 		f.addPoint(kind.Short, q.Amounts[q.place(c)], c.mainValue())
 	}
 	return f
+}
+
+// unitOfAmounts returns the unit of a factor whose levels are numbers or sizes.
+func unitOfAmounts(factor string, levels []string) Unit {
+	hasUnit := slices.ContainsFunc(levels, func(level string) bool { return strings.HasSuffix(level, "B") })
+	if hasUnit || factor == payloadFactor || strings.HasSuffix(factor, "_size") || strings.HasSuffix(factor, "_bytes") {
+		return Bytes
+	}
+	return Count
 }

@@ -122,6 +122,7 @@ type Plan struct {
 	AllPairs   bool   `json:"all_pairs,omitempty"`      // all Pairs are run, whatever they show
 	CooldownNs int64  `json:"cooldown_ns"`              // pause between trials
 	CoolAlone  bool   `json:"cooldown_alone,omitempty"` // no pause before trials that take turns
+	FitsTimers bool   `json:"fits_timers,omitempty"`    // a ranking may lengthen its trials after the warm-up
 	SentinelNs int64  `json:"sentinel_ns"`              // time between two readings of the machine's speed; 0 = none
 	Why        string `json:"why"`                      // purpose of the gate, from its file
 }
@@ -157,6 +158,8 @@ type Arm struct {
 	// Dropped says why the server left the ranking, in which it then comes last. Its records end there. If it left before the
 	// first trial, because it is down or refuses the case, it has no records, and Grid is nil.
 	Dropped string `json:"dropped,omitempty"`
+	// PlacedAfter is the last round of a level whose rank needed no more, while the others went on. It is 0 for any other arm.
+	PlacedAfter int `json:"placed_after,omitempty"`
 	// OneProcess is set if all trials measure one process of the server: it runs already, or it starts so slowly that it
 	// stays up for the session. The records of the latter share their ServerID, and n still counts trials.
 	OneProcess bool `json:"one_process,omitempty"`
@@ -171,6 +174,9 @@ func (a *Arm) runsAt() string {
 	}
 	return a.Target.Broker
 }
+
+// GetsTrials reports whether the arm of a ranking still takes part in the rounds.
+func (a *Arm) GetsTrials() bool { return a.Dropped == "" && a.PlacedAfter == 0 }
 
 // MaskedSet returns a.Set with the secrets masked.
 func (a *Arm) MaskedSet() []string {

@@ -21,14 +21,14 @@ import (
 type muting struct {
 	holds    func(*workload.PlannedCase) bool
 	settings []string // as in --head-set
-	why      string
+	why      string   // %s stands for the cases
 }
 
 var mutings = []muting{
 	{
 		holds:    func(c *workload.PlannedCase) bool { return len(c.Case.CPUs.Of(workload.RoleBroker)) == 1 },
 		settings: []string{"procs", "env.GOMAXPROCS", "broker.core_shards", "broker.pub_workers_per_conn"},
-		why:      "as it does with several CPUs: every proved case binds the server to one",
+		why:      "as it does with several CPUs: %s binds the server to one",
 	},
 	{
 		holds: keepsQueuesShort,
@@ -43,7 +43,7 @@ var mutings = []muting{
 			"transport.recv_gate_bytes",
 			"system.max_pending", "system.write_deadline", "system.max_queued_messages",
 		},
-		why: "as it does when queues fill: every proved case keeps them short",
+		why: "as it does when queues fill: %s keeps them short",
 	},
 }
 
@@ -56,11 +56,14 @@ func keepsQueuesShort(c *workload.PlannedCase) bool {
 
 // MutedSettings names the settings in which the arms differ although no proved case lets them work, in one sentence for each reason.
 func (x *Experiment) MutedSettings() (sentences []string) {
-	varied := x.variedSettings()
+	varied, cases, hint := x.variedSettings(), "every proved case", ". Try --grid ci-throughput"
+	if x.Kind == KindRank { // which has no grids
+		cases, hint = "this case", ""
+	}
 	for _, m := range mutings {
 		muted := slices.DeleteFunc(slices.Clone(varied), func(name string) bool { return !slices.Contains(m.settings, name) })
 		if len(muted) > 0 && x.allProvedCases(m.holds) {
-			sentences = append(sentences, fmt.Sprintf("%s could not matter %s. Try --grid ci-throughput", phrase.List(muted), m.why))
+			sentences = append(sentences, phrase.List(muted)+" could not matter "+fmt.Sprintf(m.why, cases)+hint)
 		}
 	}
 	return sentences

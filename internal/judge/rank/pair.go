@@ -32,7 +32,8 @@ type Pair struct {
 	// RoundsNeeded is set if the two seem to differ, but the rounds were too few to prove it. So many are likely to do.
 	RoundsNeeded int `json:"rounds_needed,omitempty"`
 
-	first, second int // in Ranking.Servers
+	first, second int     // in Ranking.Servers
+	rawP          float64 // P before its correction
 }
 
 // MarshalJSON adds the ratio, its interval and the finding.
@@ -144,6 +145,7 @@ func (r *Ranking) comparePairs() {
 			shown.ExceededAt = level
 		}
 		p.Cell, p.P = s.Sequential(compare.Level{Within: r.Spec.Alpha, Risk: level}, shown), verdict.Number(corrected[2*i])
+		p.rawP = raw[2*i]
 		r.decide(p, first, second)
 	}
 }

@@ -47,21 +47,31 @@ var aspects = []struct {
 // unequalPromises returns the aspects in which the guarantees of the servers differ.
 func unequalPromises(servers []Server) (all []Inequality) {
 	for _, a := range aspects {
-		found := Inequality{Aspect: a.name}
-		for _, s := range servers {
-			if s.Promise == nil || a.of(s.Promise) == "" {
-				continue
+		groups := GroupsOf(servers, func(s *Server) string {
+			if s.Promise == nil {
+				return ""
 			}
-			value := a.of(s.Promise)
-			i := slices.IndexFunc(found.Groups, func(g Group) bool { return g.Value == value })
-			if i < 0 {
-				i, found.Groups = len(found.Groups), append(found.Groups, Group{Value: value})
-			}
-			found.Groups[i].Servers = append(found.Groups[i].Servers, s.Name)
-		}
-		if len(found.Groups) > 1 {
-			all = append(all, found)
+			return a.of(s.Promise)
+		})
+		if len(groups) > 1 {
+			all = append(all, Inequality{Aspect: a.name, Groups: groups})
 		}
 	}
 	return all
+}
+
+// GroupsOf groups the servers by a value, and leaves out those for which it is "".
+func GroupsOf(servers []Server, valueOf func(*Server) string) (groups []Group) {
+	for _, s := range servers {
+		value := valueOf(&s)
+		if value == "" {
+			continue
+		}
+		i := slices.IndexFunc(groups, func(g Group) bool { return g.Value == value })
+		if i < 0 {
+			i, groups = len(groups), append(groups, Group{Value: value})
+		}
+		groups[i].Servers = append(groups[i].Servers, s.Name)
+	}
+	return groups
 }

@@ -6,6 +6,7 @@ package rank
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"felix/internal/judge/causes"
 	"felix/internal/judge/compare"
@@ -26,7 +27,8 @@ type Ranking struct {
 	Objective string `json:"objective,omitempty"`
 	// Set is that of gate.Experiment. If there is one, each of Servers is a combination of its levels.
 	Set []string `json:"set,omitempty"`
-	// Rounds counts those that every server with a rank has run, without the warm-up. It is 0 in a ranking by capacity.
+	// Rounds counts those that every server with a rank has run, without the warm-up. A level that was placed early has fewer. It
+	// is 0 in a ranking by capacity.
 	Rounds  int      `json:"rounds"`
 	Servers []Server `json:"servers"` // the best first
 	// Pairs compares every two servers with a rank.
@@ -34,7 +36,7 @@ type Ranking struct {
 
 	Within *Within `json:"within,omitempty"`
 
-	// Conditions has a sentence for each way in which the servers were not run alike.
+	// Conditions has a sentence for each way in which the servers were not run alike, and for settings that the load leaves idle.
 	Conditions []string `json:"conditions,omitempty"`
 
 	Unequal []Inequality `json:"unequal,omitempty"`
@@ -160,7 +162,7 @@ func Of(x *gate.Experiment, records []*runrecord.Record) *Ranking {
 	if err != nil {
 		r.Problem, r.Servers, r.Settled = err.Error(), nil, true
 	}
-	r.Conditions = unequalConditions(r.Servers)
+	r.Conditions = append(x.MutedSettings(), unequalConditions(r.Servers)...)
 	for i := range r.Servers {
 		r.Servers[i].Threads = r.Servers[i].side().ThreadsText()
 	}
@@ -170,6 +172,26 @@ func Of(x *gate.Experiment, records []*runrecord.Record) *Ranking {
 
 // OfLevels reports whether the ranking is about the settings of one server.
 func (r *Ranking) OfLevels() bool { return len(r.Set) > 0 }
+
+// VariedFactors returns those of Set that have several levels.
+func (r *Ranking) VariedFactors() (factors []string) {
+	for _, set := range r.Set {
+		if factor, levels, _ := strings.Cut(set, "="); strings.Contains(levels, ",") {
+			factors = append(factors, factor)
+		}
+	}
+	return factors
+}
+
+// Level returns the level that the server has of one of VariedFactors.
+func (s *Server) Level(factor string) string {
+	for _, setting := range s.Arm.Set {
+		if level, ok := strings.CutPrefix(setting, factor+"="); ok {
+			return level
+		}
+	}
+	return ""
+}
 
 func newServer(arm *gate.Arm, records []*runrecord.Record) Server {
 	s := Server{Name: arm.Name, Arm: arm, Ratio: compare.Unknown(compare.Pairs)}
@@ -185,9 +207,13 @@ func newServer(arm *gate.Arm, records []*runrecord.Record) Server {
 
 // sort puts the servers in the order of their standings, and then of their figures.
 func (r *Ranking) sort() {
+	figures := map[string]float64{}
+	for i := range r.Servers {
+		s := &r.Servers[i]
+		figures[s.Name] = badness(r.Metric, float64(s.Main.Median)) + r.driftSince(s)
+	}
 	slices.SortStableFunc(r.Servers, func(a, b Server) int {
-		ofA, ofB := badness(r.Metric, float64(a.Main.Median)), badness(r.Metric, float64(b.Main.Median))
-		return cmp.Or(cmp.Compare(a.Standing, b.Standing), cmp.Compare(ofA, ofB))
+		return cmp.Or(cmp.Compare(a.Standing, b.Standing), cmp.Compare(figures[a.Name], figures[b.Name]))
 	})
 }
 

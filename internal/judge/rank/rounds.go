@@ -102,7 +102,7 @@ func standingOf(s *Server, mostTrials int) Standing {
 		return Overloaded
 	case len(s.faulty) > 0:
 		return Faulty
-	case s.Arm.Dropped != "" || s.Main.N == 0 || 2*s.Main.N < mostTrials:
+	case s.Arm.Dropped != "" || s.Main.N == 0 || 2*s.Main.N < mostTrials && s.Arm.PlacedAfter == 0:
 		return Unmeasured
 	case s.Missing >= maxMissingShare:
 		return Dropping
@@ -137,24 +137,30 @@ func (s *Server) holdLimits(limits []absolute.Limit) {
 // completeRounds returns the number of rounds after the warm-up that all servers have run, but for those that have left or may.
 func (r *Ranking) completeRounds() int {
 	var rounds []int
+	lastPlaced := 0
 	for i := range r.Servers {
-		if s := &r.Servers[i]; r.isRunning(s) {
+		s := &r.Servers[i]
+		if lastPlaced = max(lastPlaced, s.Arm.PlacedAfter); r.isRunning(s) {
 			rounds = append(rounds, len(where(s.trials, func(t *runrecord.Record) bool { return !isWarmUp(t) && !t.Interrupted })))
 		}
 	}
 	if len(rounds) == 0 {
-		return 0
+		return lastPlaced
 	}
 	return slices.Min(rounds)
 }
 
-func (r *Ranking) isRunning(s *Server) bool { return s.Arm.Dropped == "" && !r.IsOut(s.Name) }
+func (r *Ranking) isRunning(s *Server) bool { return s.Arm.GetsTrials() && !r.IsOut(s.Name) }
+
+// mayRankMore reports whether a server without a rank may still get one.
+func (r *Ranking) mayRankMore() bool {
+	return slices.ContainsFunc(r.Servers, func(s Server) bool { return s.Standing == Unmeasured && r.isRunning(&s) })
+}
 
 // isSettled lets the data end the measuring after any round that gives the figures an interval, or only at the looks if there are any.
 func (r *Ranking) isSettled() bool {
 	mayStop := slices.Contains(r.Spec.Looks, r.Rounds) || len(r.Spec.Looks) == 0 && r.Rounds >= stat.FewestPairs
 	anyRunning := slices.ContainsFunc(r.Servers, func(s Server) bool { return r.isRunning(&s) })
-	mayGetRank := slices.ContainsFunc(r.Servers, func(s Server) bool { return s.Standing == Unmeasured && r.isRunning(&s) })
-	decided := !mayGetRank && !slices.ContainsFunc(r.Pairs, Pair.IsOpen)
+	decided := !r.mayRankMore() && !slices.ContainsFunc(r.Pairs, Pair.IsOpen)
 	return !anyRunning || r.Rounds >= r.Spec.MaxPairs || decided && mayStop
 }

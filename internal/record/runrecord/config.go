@@ -11,7 +11,9 @@ type Config struct {
 	// Changed lists, as NAME=VALUE, the settings in which a built-in server differs from how it is shipped, and that can move a
 	// figure. It is missing for the user's server, and in older records.
 	Changed []string `json:"changed,omitempty"`
-	Sockets []Socket `json:"sockets"` // buffer sizes that the kernel granted
+	// SyncPeriodNs is the time between two syncs of the server's files, if it syncs by a timer and has told that.
+	SyncPeriodNs int64    `json:"sync_period_ns,omitempty"`
+	Sockets      []Socket `json:"sockets"` // buffer sizes that the kernel granted
 }
 
 // Setting is the effective value of one setting.

@@ -92,7 +92,9 @@ func facts(r *rank.Ranking) (facts doc.Facts) {
 	}))
 	note("slow", slowTrials(r))
 	note("bottleneck", eachServer(r, func(s *rank.Server) string { return s.Bottleneck.Name() }))
-	note("changed", changedSettings(r))
+	if !r.OfLevels() { // whose user has changed them
+		note("changed", changedSettings(r))
+	}
 	if names := rank.NamesOf(r.Ranked(), func(s *rank.Server) bool { return s.Arm.OneProcess }); len(names) > 0 {
 		note("note", "one process served all trials of "+phrase.List(names)+", and another start may differ")
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"felix/internal/judge/rank"
 	"felix/internal/record/runrecord"
@@ -88,36 +89,58 @@ func distance(r *rank.Ranking, levels []rank.Server) string {
 		suffix = " % longer"
 		number = func(ratio float64) string { return fmt.Sprintf("%.0f", 100*(ratio-1)) }
 	}
-	amount := strings.Join(phrase.Distinct([]string{number(low), number(high)}), " to ") + suffix
-	if len(levels) > 1 {
-		return phrase.Either(len(levels) == 2, namesOf(levels), fmt.Sprintf("the other %d", len(levels))) + " " + verb + " " + amount
+	if len(levels) > 2 {
+		amounts := phrase.Distinct([]string{number(low), number(high)})
+		return fmt.Sprintf("the other %d %s %s%s", len(levels), verb, strings.Join(amounts, " to "), suffix)
 	}
-	return namesOf(levels) + " " + verb + "s " + amount
+	return namesOf(levels) + " " + verb + phrase.Either(len(levels) == 1, "s ", " ") + phrase.List(phrase.Distinct(phrase.Each(ratios, number))) + suffix
 }
 
-// meaningsOfAcks completes "promises".
+// meaningsOfAcks says what an ack tells of a message.
 var meaningsOfAcks = map[string]string{
-	runrecord.AckNone:             "nothing, because no message is acknowledged",
-	runrecord.AckReceived:         "that an acknowledged message is in the server's memory",
-	runrecord.AckOnce:             "that an acknowledged message is in the server's memory, and is delivered once",
-	runrecord.AckStored:           "that an acknowledged message is in a file, but not that it is on the disk",
-	runrecord.AckSynced:           "that an acknowledged message is on the disk",
-	runrecord.AckReplicated:       "that an acknowledged message is in files of two servers",
-	runrecord.AckReplicatedSynced: "that an acknowledged message is on the disks of two servers",
+	runrecord.AckReceived:         "is in memory",
+	runrecord.AckOnce:             "is in memory, and is delivered once",
+	runrecord.AckStored:           "is in a file, but maybe not on the disk",
+	runrecord.AckSynced:           "is on the disk",
+	runrecord.AckReplicated:       "is in files of two servers",
+	runrecord.AckReplicatedSynced: "is on the disks of two servers",
 }
 
 // promisesOfLevels says what each level promises, as far as they differ.
 func promisesOfLevels(r *rank.Ranking) (sentences []string) {
+	acks := rank.GroupsOf(r.Servers, promiseOfAck)
+	for _, g := range acks {
+		if len(acks) > 1 {
+			sentences = append(sentences, phrase.List(g.Servers)+phrase.Either(len(g.Servers) == 1, " promises ", " promise ")+g.Value)
+		}
+	}
 	for _, u := range r.Unequal {
 		if u.Aspect != rank.Acks {
 			sentences = append(sentences, "the settings differ in "+u.Aspect+": "+groupsText(u))
-			continue
-		}
-		for _, g := range u.Groups {
-			assumed := slices.ContainsFunc(r.Servers, func(s rank.Server) bool { return slices.Contains(g.Servers, s.Name) && s.Promise.AckAssumed })
-			sentences = append(sentences, phrase.List(g.Servers)+phrase.Either(len(g.Servers) == 1, " promises ", " promise ")+
-				cmp.Or(meaningsOfAcks[g.Value], "ack "+g.Value)+phrase.Either(assumed, " (assumed)", ""))
 		}
 	}
 	return sentences
+}
+
+// promiseOfAck completes "promises". It returns "" if that is not known.
+func promiseOfAck(s *rank.Server) string {
+	if s.Promise == nil || s.Promise.Ack == "" {
+		return ""
+	}
+	text := "nothing, because it has no acks"
+	if ack := s.Promise.Ack; ack != runrecord.AckNone {
+		text = "that an acked message " + cmp.Or(meaningsOfAcks[ack], "is "+ack) + phrase.Either(s.Promise.AckAssumed, " (assumed)", "")
+	}
+	if period := s.SyncPeriod(); period > 0 {
+		text += "; it syncs every " + durationText(period)
+	}
+	return text
+}
+
+// durationText returns a duration as a flag takes it, without the zeros of "2m0s".
+func durationText(d time.Duration) string {
+	if d >= time.Minute && d%time.Minute == 0 {
+		return fmt.Sprintf("%dm", d/time.Minute)
+	}
+	return d.String()
 }

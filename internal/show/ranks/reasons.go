@@ -96,6 +96,10 @@ func doubts(r *rank.Ranking) (sentences []string) {
 			r.Noisy, phrase.Count(r.Trials, "trial")))
 	}
 	for _, s := range r.Ranked() {
+		if needed := r.MissedTimer(&s); needed > 0 {
+			sentences = append(sentences, fmt.Sprintf("%s syncs every %s, and the trials are too short to show what that costs. Try --duration %s",
+				s.Name, durationText(s.SyncPeriod()), durationText(needed)))
+		}
 		if s.Missing > 0 {
 			sentences = append(sentences, fmt.Sprintf("%s of the messages of %s never arrived, and its latency is that of the rest",
 				phrase.Share(100*s.Missing), s.Name))

@@ -72,13 +72,19 @@ const (
 	closedLoopMost  = 25_000           // deliveries, unless a p99 needs more
 )
 
+// HasFreeLength reports whether the case has a steady load, and leaves the length of its trials to the bench.
+func HasFreeLength(planned *workload.PlannedCase) bool {
+	c, sizes := &planned.Case, &planned.Sizes
+	steady := (workload.Has(c, workload.LatencyResult) || c.MeasuresThroughput()) && len(workload.KindsOf(c)) == 1 &&
+		c.Burst == 0 && c.Stall == nil && !c.Slow.HasRate() && len(c.Tenants) == 0
+	return steady && sizes.Duration == 0 && sizes.Total == 0 && sizes.MaxDeliveries == 0
+}
+
 // shorten makes a trial of latency just long enough for its p99, and for the percentiles that have a limit. A comparison gains
 // more from further trials than from longer ones. Other kinds of run, and loads with a course of their own, keep their length.
 func shorten(planned *workload.PlannedCase, limits []absolute.Limit) {
 	c, sizes := &planned.Case, &planned.Sizes
-	plain := workload.Has(c, workload.LatencyResult) && len(workload.KindsOf(c)) == 1 &&
-		c.Burst == 0 && c.Stall == nil && !c.Slow.HasRate() && len(c.Tenants) == 0
-	if !plain || sizes.Duration > 0 || sizes.Total > 0 || sizes.MaxDeliveries > 0 {
+	if !workload.Has(c, workload.LatencyResult) || !HasFreeLength(planned) {
 		return
 	}
 	needed := ratesearch.MessagesFor(runrecord.P50)

@@ -25,6 +25,7 @@ type Schedule struct {
 	Seed               uint64
 	Cooldown, Sentinel time.Duration
 	CoolAlone          bool
+	FitsTimers         bool // see gate.Plan
 }
 
 // BlockPairs returns the number of pairs for which the servers stay up.

@@ -25,7 +25,7 @@ func (c *Comparison) describe(dir string) *gate.Experiment {
 		Gate: c.Gate, Spec: c.Spec, Within: c.Within, Seed: c.Seed,
 		Unequal: c.Unequal, Unjudged: c.Unjudged, Behind: c.Behind, Uncommitted: c.Uncommitted, Fitted: c.Fitted, RefusedScouts: c.RefusedScouts,
 		Plan: &gate.Plan{
-			Pairs: c.Pairs, FirstPair: c.FirstPair, AllPairs: c.AllPairs, Why: c.Why,
+			Pairs: c.Pairs, FirstPair: c.FirstPair, AllPairs: c.AllPairs, FitsTimers: c.FitsTimers, Why: c.Why,
 			CooldownNs: int64(c.Cooldown), CoolAlone: c.CoolAlone, SentinelNs: int64(c.Sentinel),
 		},
 	}
@@ -51,7 +51,7 @@ func Load(s *store.Session, x *gate.Experiment) (Comparison, error) {
 		Unequal: x.Unequal, Unjudged: x.Unjudged, Behind: x.Behind, Uncommitted: x.Uncommitted, Fitted: x.Fitted, RefusedScouts: x.RefusedScouts,
 		Schedule: Schedule{
 			Pairs: x.Plan.Pairs, FirstPair: x.Plan.FirstPair, AllPairs: x.Plan.AllPairs || unnotedPairs,
-			Within: x.Within, KeepServer: s.KeepServer, Seed: x.Seed,
+			Within: x.Within, KeepServer: s.KeepServer, Seed: x.Seed, FitsTimers: x.Plan.FitsTimers,
 			Cooldown: time.Duration(x.Plan.CooldownNs), CoolAlone: x.Plan.CoolAlone, Sentinel: time.Duration(x.Plan.SentinelNs),
 		},
 	}

@@ -69,6 +69,7 @@ func TestAComparisonLoadsAsItWasSaved(t *testing.T) {
 		saved.Gate, saved.Why, saved.Spec = "gate.yml", "a test", rules
 		saved.Schedule = Schedule{
 			Pairs: 12, FirstPair: 1, AllPairs: true, Within: 0.02, KeepServer: 2, Seed: 7, Cooldown: time.Second, Sentinel: time.Minute, CoolAlone: true,
+			FitsTimers: true,
 		}
 		if saved.ByCapacity {
 			must((*absolute.Limits)(&saved.Spec.Limits).Set("p99 < 5ms"))

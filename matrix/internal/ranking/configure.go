@@ -15,6 +15,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/small/phrase"
 	"felix/internal/small/secret"
+	"felix/matrix/internal/ab"
 	"felix/matrix/internal/cmd"
 	"felix/matrix/internal/engine"
 )
@@ -84,6 +85,13 @@ func (o *options) configure(c *cmd.Console) (*engine.Draft, error) {
 		} else {
 			d.Arms = append(d.Arms, a)
 		}
+	}
+	if len(d.Arms) > 0 && !o.byCapacity {
+		given, err := o.OwnCase(d.Arms[0], saturate)
+		if err != nil {
+			return nil, err
+		}
+		d.FitsTimers = ab.HasFreeLength(&given.Cells[0])
 	}
 	if len(d.Set) > 0 {
 		all := slices.Concat(d.Arms, d.Refused)

@@ -38,7 +38,7 @@ const helpIntro = `matrix rank measures 2 to 12 servers or settings in turn with
   matrix rank nats redis mqtt                         three systems, which it starts
   matrix rank nats://HOST new=staging.yml kafka --payload 1KiB --fanout 3 --rate 1000
   matrix rank nats://A nats://B --limit 'p99 < 5ms'   by the highest rate that keeps the limit
-  matrix rank jetstream --set system.prefetch=1,10,100    the levels of a setting
+  matrix rank jetstream --set system.prefetch=1,99    the levels of a setting, or of a variable:
   matrix rank --system NAME --serve 'COMMAND "$X"' --set env.X=a,b
   matrix rank --resume DIR
 

@@ -25,6 +25,16 @@ type setting struct {
 
 func (s setting) isVaried() bool { return len(s.levels) > 1 }
 
+// canonical returns one spelling for 1MiB and 1024KiB. Planning the case will say what is wrong with a level.
+func (s setting) canonical(level string) string {
+	if section, key := workload.SettingFactor(s.factor); section != nil {
+		if value, err := workload.SettingValue(section.Name, key, level); err == nil {
+			return value
+		}
+	}
+	return level
+}
+
 // stored returns the value of the flag without its secrets.
 func (s setting) stored() string { return s.factor + "=" + strings.Join(s.shown, ",") }
 
@@ -54,7 +64,7 @@ func parseSetting(arg string) (s setting, err error) {
 		return s, cli.Usagef(setExample, "--set: want FACTOR=LEVEL,LEVEL")
 	}
 	s.factor, s.levels = factor, phrase.Each(strings.Split(list, ","), strings.TrimSpace)
-	if slices.Contains(s.levels, "") || len(phrase.Distinct(s.levels)) < len(s.levels) {
+	if slices.Contains(s.levels, "") || len(phrase.Distinct(phrase.Each(s.levels, s.canonical))) < len(s.levels) {
 		return s, cli.Usagef(setExample, "--set %s: a level is empty or given twice", factor)
 	}
 	name, isVariable := strings.CutPrefix(factor, workload.VariablePrefix)

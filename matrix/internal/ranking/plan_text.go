@@ -34,6 +34,9 @@ func (r *ranking) writePlan(w watch.Plan) {
 	}
 	first := r.x.FirstStop()
 	w.Line("rounds", "%d with one trial of each server, after one that is discarded; seed %d", first, r.x.Seed)
+	if r.x.FitsTimers && r.x.Arms[0].Grid.Cells[0].Case.System.Traits().Stores && !r.x.Experiment.Resumed {
+		w.Line("length", "the trials get longer if a server reports that it syncs by a timer of a few seconds")
+	}
 	if r.x.Within > 0 {
 		w.Line("then", "until each ratio to the best is known within %s, up to round %d", r.x.Within, r.x.Pairs)
 	} else if first < r.x.Pairs {

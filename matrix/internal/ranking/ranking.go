@@ -89,12 +89,12 @@ func (r *ranking) completePlan() {
 	}
 }
 
-// remaining returns the servers that have not been dropped.
+// remaining returns the servers that have been neither dropped nor placed.
 func (r *ranking) remaining() engine.Arms {
-	return slices.DeleteFunc(slices.Clone(r.x.Arms), func(a *engine.Arm) bool { return r.x.Description != nil && r.stored(a).Dropped != "" })
+	return slices.DeleteFunc(slices.Clone(r.x.Arms), func(a *engine.Arm) bool { return r.x.Description != nil && !r.stored(a).GetsTrials() })
 }
 
-// scheduleRemaining takes the dropped servers out of the rounds.
+// scheduleRemaining takes all other servers out of the rounds.
 func (r *ranking) scheduleRemaining() {
 	if pairs := r.x.Experiment.Pairs; pairs != nil {
 		pairs.Arms = r.remaining().OfSession()
@@ -125,7 +125,8 @@ func (r *ranking) current() *rank.Ranking { return rank.Of(r.x.Description, r.x.
 
 // admit plans the case of each server and sends a message through it, unless this is a dry run. It drops the servers that fail.
 func (r *ranking) admit(d *engine.Draft) error {
-	hint := ""
+	var hint string
+	var refusals []string
 	for _, a := range d.Arms {
 		a.OneProcess = a.Target.Running() || r.x.Experiment.KeepsServer(&a.Grid.Cells[0].Case)
 		err := r.planServer(a)
@@ -139,12 +140,18 @@ func (r *ranking) admit(d *engine.Draft) error {
 		case isRefusal && !finding.CodeOf(err).IsBadSetup():
 			hint = refusal.Hint
 			refuse(d, a, reasonOf(refusal))
-			r.sayWrapped(fmt.Sprintf("%s comes last: %s (hint: %s)", a.Name, a.Dropped, hint))
+			refusals = append(refusals, fmt.Sprintf("%s comes last: %s (hint: %s)", a.Name, a.Dropped, hint))
 		case err != nil:
 			return err
 		}
 	}
-	return checkAnyLeft(d, hint)
+	if err := checkAnyLeft(d, hint); err != nil { // it has the reasons
+		return err
+	}
+	for _, text := range refusals {
+		r.sayWrapped(text)
+	}
+	return nil
 }
 
 // planServer loads the plan of the server's case.

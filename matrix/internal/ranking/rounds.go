@@ -9,10 +9,12 @@ import (
 	"felix/internal/cli"
 	"felix/internal/experiment"
 	"felix/internal/judge/rank"
+	"felix/internal/plan/grid"
 	"felix/internal/record/finding"
 	"felix/internal/session"
 	"felix/internal/show/display"
 	"felix/internal/small/phrase"
+	"felix/matrix/internal/engine"
 )
 
 // This file follows the rounds of a ranking: it drops the servers that fail, and says when to stop.
@@ -43,6 +45,7 @@ func (r *ranking) Decide(e *experiment.Experiment) (none experiment.Decision, er
 	if err := unsuitableCase(e.Done()); round == experiment.WarmUpPair && err != nil {
 		return none, err
 	}
+	apart := false
 	if round >= experiment.WarmUpPair {
 		if err := r.dropFailed(); err != nil {
 			return none, err
@@ -51,16 +54,27 @@ func (r *ranking) Decide(e *experiment.Experiment) (none experiment.Decision, er
 		if len(r.remaining()) == 0 || current.Settled {
 			return none, nil
 		}
+		if err := errors.Join(r.spanTimers(current), r.excusePlaced(current)); err != nil {
+			return none, err
+		}
+		apart = current.HasShortTimer() // which would fire in the turns of the others
 		if w := current.Within; w != nil {
 			r.x.Forecast(round, 1, w.MoreRounds, "round", time.Duration(w.MoreRounds)*e.PairTime(0))
 		}
 	}
-	if e.Budget == 0 && r.x.Within == 0 && len(r.x.Spec.Looks) == 0 && round >= rank.SureRounds(len(r.remaining())) {
+	if e.Budget == 0 && r.x.Within == 0 && len(r.x.Spec.Looks) == 0 && round >= rank.SureRounds(r.contenders()) {
 		e.Budget = usualBudget
 	}
 	d := e.NextPairs(nil, r.x.Pairs)
-	d.Unit = "round"
+	if d.Unit = "round"; apart {
+		d.KeepApart()
+	}
 	return d, nil
+}
+
+// contenders counts the servers that have not been dropped.
+func (r *ranking) contenders() int {
+	return len(slices.DeleteFunc(slices.Clone(r.x.Arms), func(a *engine.Arm) bool { return r.stored(a).Dropped != "" }))
 }
 
 // Rest implements experiment.Policy. Whether ranks stay open after the first look, nobody knows.
@@ -98,6 +112,35 @@ func (r *ranking) dropFailed() (err error) {
 		r.stored(a).Dropped = oneLine(why)
 		r.sayWrapped(a.Name + " comes last, and gets no further trial: " + oneLine(why))
 		err = errors.Join(err, r.x.Description.Write(r.x.Dir()), r.x.Experiment.StopServer(&a.Arm))
+	}
+	r.scheduleRemaining()
+	return err
+}
+
+// spanTimers lengthens the trials of all servers if the warm-up has shown that they are too short for the timer of one.
+func (r *ranking) spanTimers(current *rank.Ranking) error {
+	needed := current.TimeForTimers()
+	if !r.x.FitsTimers || needed <= r.remaining()[0].Grid.Cells[0].Sizes.Duration {
+		return nil
+	}
+	for _, a := range r.remaining() {
+		sizes := &a.Grid.Cells[0].Sizes // ab.json has the same grid, so a resumed ranking keeps the length
+		sizes.Duration, sizes.Total, sizes.MaxDeliveries = needed, 0, 0
+		a.Grid.Digest = grid.Digest(a.Grid.Cells)
+	}
+	r.sayWrapped(fmt.Sprintf("each trial now lasts %v, to span several periods of a server's sync timer", needed))
+	return r.x.Description.Write(r.x.Dir())
+}
+
+// excusePlaced ends the trials of the levels whose rank is known.
+func (r *ranking) excusePlaced(current *rank.Ranking) (err error) {
+	placed := current.Placed()
+	for _, a := range r.remaining() {
+		if slices.Contains(placed, a.Name) {
+			r.stored(a).PlacedAfter = current.Rounds
+			r.sayWrapped(a.Name + " is clearly behind, and needs no further trial")
+			err = errors.Join(err, r.x.Description.Write(r.x.Dir()), r.x.Experiment.StopServer(&a.Arm))
+		}
 	}
 	r.scheduleRemaining()
 	return err

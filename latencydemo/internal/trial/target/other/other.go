@@ -88,6 +88,9 @@ func (o *otherSystem) Describe() {
 	if reader, ok := o.system.(driver.AheadReader); ok {
 		o.plan.Description.ReadAhead = reader.ReadAhead(&o.trial)
 	}
+	if syncer, ok := o.system.(driver.Syncer); ok {
+		o.plan.Description.Config.SyncPeriodNs = int64(syncer.SyncPeriod(&o.trial))
+	}
 	if limiter, ok := o.system.(driver.BacklogLimiter); ok {
 		o.plan.Description.MaxBacklog = runplan.SafeBacklogOf(&o.plan.Case, limiter.MaxBacklog(&o.trial))
 	}

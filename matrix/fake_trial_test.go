@@ -75,7 +75,7 @@ func fakeTrial(args []string) int {
 			behaviour = b
 		}
 	}
-	return behave(behaviour, c, optional.OrZero(sizes.Seed), *out)
+	return behave(behaviour, c, sizes, optional.OrZero(sizes.Seed), *out)
 }
 
 // printVersion answers --version, as JSON if the arguments ask for that.
@@ -101,7 +101,7 @@ func printPlan(c workload.Case, sizes workload.Sizes, config runrecord.Config) i
 	return 0
 }
 
-func behave(behaviour string, c workload.Case, seed uint64, out string) int {
+func behave(behaviour string, c workload.Case, sizes workload.Sizes, seed uint64, out string) int {
 	r := &runrecord.Record{
 		Schema: runrecord.Schema, RunID: store.NewSessionID(), StartedAt: time.Now().UTC(), Kind: "case", Valid: true,
 		Env: runrecord.MeasuredEnv(os.Environ()), Lossless: runrecord.LosslessYes, SizeGrade: "n/a",
@@ -158,6 +158,7 @@ func behave(behaviour string, c workload.Case, seed uint64, out string) int {
 		r.Valid, r.Reasons = false, []string{"unaccounted: 3 deliveries"}
 		fmt.Fprintln(os.Stderr, "latencydemo: INVALID RUN")
 	case "undersized":
+		r.Case.DurationNs = optional.NonZero(int64(sizes.Duration))
 		r.Invalidate(finding.CodeUndersized.Reason("undersized: lasted 1s"))
 	case "noisy-first": // the first two trials of the cell are noisy
 		if n <= 2 {

@@ -40,7 +40,7 @@ func TestUndersizedCaseStopsARankingWithItsHint(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
 	small := []string{"--total", "2000", "--warmup", "10", "--acks", "none"}
-	hint := `hint:? +` + finding.CodeUndersized.Info().Hint
+	const hint = `hint:? +try the run without --total`
 	code, printed := b.real("matrix", append([]string{"rank", "felix", "felix", "--session", "s"}, small...)...)
 	wantMatch(t, printed, `cannot be measured on felix-\d: .*\n.*`+hint)
 	if records, _ := b.records(filepath.Join(b.dir, "s")); code != 2 || len(records) != 2 {

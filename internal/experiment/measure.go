@@ -84,6 +84,9 @@ func (x *Experiment) follow(p Policy, d Decision) (err error) {
 		if err != nil || x.Interrupted() {
 			break
 		}
+		if err = x.stopFutileCases(p, ran); err != nil {
+			break
+		}
 		if d, err = p.Decide(x); err == nil && len(d.Next) > 0 {
 			x.report(p, Progress{Event: Judged, Ran: ran, Loads: d.Loads})
 		}

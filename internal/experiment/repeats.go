@@ -57,6 +57,9 @@ func (r *Repeats) Decide(x *Experiment) (Decision, error) {
 	return d, nil
 }
 
+// LeaveOut gives a case no further trial.
+func (r *Repeats) LeaveOut(caseIndex int) { r.LeftOut = append(r.LeftOut, caseIndex) }
+
 // Rest implements Policy.
 func (r *Repeats) Rest(x *Experiment) time.Duration {
 	results := resultsOf(x.Done())

@@ -48,6 +48,7 @@ func (s *Session) recordOf(t *endedTrial) (*runrecord.Record, error) {
 	if r.Env != nil {
 		maps.Copy(r.Env, planned.Env) // of which it records only some
 	}
+	r.Respell(t.Arm.Grid.Spelling)
 	t.setBuilds(r)
 	return r, nil
 }

@@ -164,12 +164,15 @@ func runCase(stop cli.Stops, o *options.Options, stdout, stderr io.Writer) int {
 	if o.SearchesCapacity() { // a trial of the search stands for it
 		o.Workload.Rate = ratesearch.FirstRate
 	}
-	if err := o.CheckGiven(); err != nil {
-		return exit.Fail(stderr, err)
-	}
-	plan, err := target.Resolve(o.Spec(recordedArgs, stderr))
+	plan, err := o.Plan(stderr, func(o *options.Options, stderr io.Writer) (*runplan.Plan, error) {
+		if err := o.CheckGiven(); err != nil {
+			return nil, err
+		}
+		plan, err := target.Resolve(o.Spec(recordedArgs, stderr))
+		return plan, o.Blame(err)
+	})
 	if err != nil {
-		return exit.Fail(stderr, o.Blame(err))
+		return exit.Fail(stderr, err)
 	}
 	if err := o.Limits.Check(plan.CaseRecord()); err != nil {
 		return exit.Fail(stderr, err)

@@ -32,7 +32,8 @@ const WorkloadObjective = "p99=250ms"
 // ObjectiveOf returns the objective for which a limit stands, or false if no search can test the limit.
 func ObjectiveOf(l absolute.Limit) (Objective, bool) {
 	info := l.Metric.Info()
-	return Objective{Metric: l.Metric, Limit: time.Duration(l.Bound)}, info.Percentile > 0 && !info.OfAcks && len(l.Where) == 0
+	isPercentile := 0 < info.Percentile && info.Percentile < 100 // the maximum grows with the length of a trial
+	return Objective{Metric: l.Metric, Limit: time.Duration(l.Bound)}, isPercentile && !info.OfAcks && len(l.Where) == 0
 }
 
 // The lower the rate, the longer a trial takes to send enough messages for a percentile. The search

@@ -30,7 +30,7 @@ func Result(r *runrecord.Record, brief bool) (text string) {
 		return "FAILED: " + firstLine
 	case runrecord.Invalid:
 		text = "INVALID: " + strings.Join(r.Reasons, "; ")
-		if advice := r.Obstacle().Hint; advice != "" {
+		if advice := r.Hint(); advice != "" {
 			text += "; hint: " + advice
 		}
 	default:

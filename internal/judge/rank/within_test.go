@@ -13,7 +13,7 @@ func TestWithin(t *testing.T) {
 		code   int
 		says   string
 	}{
-		{8, 0, 1, "may need 2 more rounds"},
+		{8, 0, 1, "not known within 2 % for b"},
 		{10, 0, 0, "for b (n=10), known within 2 %"},
 		{rank.MaxRounds + 5, 0.08, 1, "not known within 2 % for b"},
 	} {

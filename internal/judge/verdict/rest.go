@@ -79,6 +79,7 @@ type Rest struct {
 	Cases []string      `json:"cases"` // that are open
 	Pairs int           `json:"pairs"` // of all of them together
 	Time  time.Duration `json:"time_ns"`
+	Most  int           `json:"most,omitempty"` // pairs that the gate allows them still; 0 if that is open
 }
 
 // rest returns nil if no case can get a pair that it needs.
@@ -86,12 +87,11 @@ func (j *judge) rest() *Rest {
 	var rest Rest
 	for i := range j.cases {
 		e := &j.cases[i]
-		isDone := !e.open && (!e.lingers || j.ended) && j.spec.mayEnd(e, j.ended)
-		if isDone || j.spec.isExhausted(e) {
+		if isDone := !e.open && (!e.lingers || j.ended) && j.spec.mayEnd(e, j.ended); isDone || j.spec.isExhausted(e) {
 			continue
 		}
 		more := j.likelyPairs(e) - len(e.pairs)
-		rest.Cases, rest.Pairs, rest.Time = append(rest.Cases, e.paired.Name), rest.Pairs+more, rest.Time+time.Duration(more)*e.paired.PairTime()
+		rest = Rest{append(rest.Cases, e.paired.Name), rest.Pairs + more, rest.Time + time.Duration(more)*e.paired.PairTime(), rest.Most + j.spec.MaxPairs - len(e.pairs)}
 	}
 	for _, name := range j.unmeasuredScouts() {
 		if len(j.cases) == 0 {

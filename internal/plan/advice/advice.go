@@ -23,7 +23,7 @@ func (c Change) Touches(factors ...string) bool {
 
 // Way is one thing to do.
 type Way struct {
-	Change Change `json:"change,omitempty"` // missing if no flag expresses it
+	Change Change `json:"change,omitempty"` // the flags to set or to leave out; missing if no flag expresses it
 	Text   string `json:"text,omitempty"`   // what the change is good for, or else what to do
 }
 

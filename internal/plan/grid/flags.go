@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/plan/advice"
 	"felix/internal/plan/workload"
 )
 
@@ -20,6 +21,14 @@ func Single(name string) *Grid {
 }
 
 func (s *gridSpec) isSingle() bool { return s.file == "" }
+
+// Spelling says where the user makes a change: among the flags if one of them is concerned, or if there is no file.
+func (g *Grid) Spelling(change advice.Change) advice.Spelling {
+	if g.spec == nil || g.spec.isSingle() || slices.ContainsFunc(g.spec.flags, func(l Level) bool { return change.Touches(l.Factor) }) {
+		return advice.AsFlags
+	}
+	return advice.AsGrid
+}
 
 // withFlags returns a copy of the spec with the flags, and without the factors that they replace.
 func (s *gridSpec) withFlags(flags []Level) *gridSpec {

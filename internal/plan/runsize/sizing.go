@@ -2,6 +2,7 @@ package runsize
 
 import (
 	"fmt"
+	"math"
 	"time"
 
 	"felix/internal/plan/workload"
@@ -198,10 +199,9 @@ func (s Sizing) bytesOf(windows int) int64 {
 // SufficientTotal returns a round number of messages with which the undersized run r would be large enough.
 // bufferBytes is what all buffers on the path can hold, or 0 if that is unknown.
 func (s Sizing) SufficientTotal(r RunProgress, bufferBytes int64) int64 {
-	const (
-		rateMargin    = 10 // a long run can be much faster than a very short one
-		backlogMargin = 2
-	)
+	const leastMargin, mostMargin, backlogMargin = 1.5, 10, 2
+	// A long run can be much faster than a very short one, but hardly faster than one of a second.
+	rateMargin := min(max(leastMargin/math.Sqrt(r.Elapsed.Seconds()), leastMargin), mostMargin)
 	bytes := float64(s.bytesOf(ampleWindows))
 	if s.NeedBytes() == 0 && r.RunBytes > 0 && r.Elapsed > 0 { // time will do as well, which a slow system reaches sooner
 		byTime := rateMargin * float64(r.RunBytes) * MinThroughputTime.Seconds() / r.Elapsed.Seconds()
@@ -229,13 +229,9 @@ func (s Sizing) BacklogProblem(r RunProgress) string {
 	if s.Alone || float64(r.PeakBacklog) <= s.allowedBacklog(r) {
 		return ""
 	}
-	problem := fmt.Sprintf("buffer-absorbed: the slowest subscriber was up to %s behind, "+
+	return fmt.Sprintf("buffer-absorbed: the slowest subscriber was up to %s behind, "+
 		"more than 25 %% of the run's %s: the rate shows how fast buffers fill",
 		workload.MB(r.PeakBacklog), workload.MB(r.RunBytes))
-	if s.Saturating {
-		return problem + "; use a smaller --lead or --batch, or a longer --duration"
-	}
-	return problem + "; --load saturate keeps the publishers from running ahead"
 }
 
 // Window returns the combined send window of all publishers. QUIC limits each connection, and also

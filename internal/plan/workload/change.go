@@ -64,5 +64,11 @@ func (c *PlannedCase) Changed(change advice.Change) (PlannedCase, error) {
 // Accepts reports whether a change turns the resolved case c into another valid one.
 func (c *PlannedCase) Accepts(change advice.Change) bool {
 	next, err := c.Changed(change)
-	return err == nil && !slices.Equal(next.given(), c.given())
+	return err == nil && next.takesItsLength() && !slices.Equal(next.given(), c.given())
+}
+
+// takesItsLength reports whether the kind of the resolved case c allows its total and its duration.
+func (c *PlannedCase) takesItsLength() bool {
+	takes := func(use Use) bool { return c.Case.Burst == 0 && Refuses(&c.Case, use) == nil }
+	return (c.Sizes.Total == 0 || takes(UseTotal)) && (c.Sizes.Duration == 0 || takes(UseDuration))
 }

@@ -103,6 +103,11 @@ func (c *Case) fullSpeed() Load {
 	return LoadFlood
 }
 
+// OutrunsSubscribers reports whether the resolved case is a flood that nothing keeps from leaving its subscribers behind for good.
+func (c *Case) OutrunsSubscribers() bool {
+	return c.Load == LoadFlood && c.fullSpeed() == LoadSaturate && !Has(c, NoDeliveries)
+}
+
 // lacksBackpressure reports whether the server is known to let publishers run away from the subscribers. A flood is then valid
 // only as long as the publishers happen to be the slower side.
 func (c *Case) lacksBackpressure() bool {

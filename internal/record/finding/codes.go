@@ -119,7 +119,7 @@ var (
 	// A server that the bench has not started could not be reached or used. The network may be the reason as well as the server.
 	CodeNotReached = reason("not-reached", BlameMachine, CauseNotReached, "check the server and the way to it with latencydemo --check")
 	// Taking turns with another trial has distorted the rate.
-	CodeUnfairSlices = reason("unfair-slices", BlameBench, CauseUnfairSlices, "measure the case without time slices")
+	CodeUnfairSlices = reason("unfair-slices", BlameBench, CauseUnfairSlices, "no flag is needed: if it recurs, the session goes on without time slices")
 	// The bench published too slowly or too late, although no queue was full.
 	CodeGeneratorBound = reason("generator-bound", BlameBench, CauseLateGenerator, "lower --rate, or give the bench more CPUs")
 	// The bench started clients of the crowd too late.

@@ -5,6 +5,8 @@ package finding
 import (
 	"fmt"
 	"slices"
+
+	"felix/internal/plan/advice"
 )
 
 // Blame says whose doing a finding is.
@@ -26,10 +28,11 @@ type Finding struct {
 	Code  Code  `json:"code"`  // the kind of finding
 	Blame Blame `json:"blame"` // whose doing it is
 	// Invalidates tells a reason why the trial is not valid from a warning.
-	Invalidates bool          `json:"invalidates"`     // true for a reason why the trial is not valid, false for a warning
-	Counts      FindingCounts `json:"counts,omitzero"` // set if there is something to count
-	Text        string        `json:"text"`            // what has happened
-	Hint        string        `json:"hint,omitempty"`  // what to do; in a record, only the first finding of a code has it
+	Invalidates bool           `json:"invalidates"`      // true for a reason why the trial is not valid, false for a warning
+	Counts      FindingCounts  `json:"counts,omitzero"`  // set if there is something to count
+	Text        string         `json:"text"`             // what has happened
+	Hint        string         `json:"hint,omitempty"`   // what to do; in a record, only the first finding of a code has it
+	Advice      *advice.Advice `json:"advice,omitempty"` // the ways of which the hint tells, the best first; missing unless flags help
 }
 
 // FindingCounts says how many messages, deliveries or events a finding is about.
@@ -65,6 +68,14 @@ func (c Code) Warnings(texts ...string) Findings {
 // Counting returns f with its counts.
 func (f Finding) Counting(n, of int64) Finding {
 	f.Counts = FindingCounts{N: n, Of: of}
+	return f
+}
+
+// Advising returns f with a as its advice and its hint, unless a has no change.
+func (f Finding) Advising(a advice.Advice, s advice.Spelling) Finding {
+	if a.Change() != nil {
+		f.Advice, f.Hint = &a, a.Hint(s)
+	}
 	return f
 }
 
@@ -123,7 +134,7 @@ func (all Findings) Distinct() Findings {
 	seen, hinted := map[Finding]bool{}, map[Code]bool{}
 	for _, f := range all {
 		bare := f
-		bare.Hint = ""
+		bare.Hint, bare.Advice = "", nil
 		switch {
 		case seen[bare]:
 		case hinted[f.Code]:

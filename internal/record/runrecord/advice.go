@@ -5,6 +5,7 @@ import (
 
 	"felix/internal/plan/advice"
 	"felix/internal/plan/workload"
+	"felix/internal/record/finding"
 	"felix/internal/small/optional"
 )
 
@@ -19,4 +20,23 @@ func (c *Case) Planned() *workload.PlannedCase {
 // Try words those of the ways that are open to the case, as Bottleneck.Try has them. It returns "" if none is.
 func (c *Case) Try(ways ...advice.Way) string {
 	return advice.Advice(ways).For(c.Planned()).Text(advice.AsFlags)
+}
+
+// Hint says what to do about a trial that is not valid, or returns "". The usual hint of a fault is left out, unless the trial was
+// broken off for it.
+func (r *Record) Hint() string {
+	f := r.MainFinding()
+	if f.Advice != nil || f.Code == finding.CodePublishFailed || f.Code == finding.CodeSubscriberEnded || f.Code == finding.CodeDrainTooSlow {
+		return f.Hint
+	}
+	return r.Obstacle().Hint
+}
+
+// Respell words the advice of the findings for the command that the user has run.
+func (r *Record) Respell(spelling func(advice.Change) advice.Spelling) {
+	for i, f := range r.Findings {
+		if f.Advice != nil {
+			r.Findings[i] = f.Advising(*f.Advice, spelling(f.Advice.Change()))
+		}
+	}
 }

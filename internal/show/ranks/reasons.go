@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/judge/gate"
 	"felix/internal/judge/rank"
 	"felix/internal/judge/stat"
 	"felix/internal/plan/workload"
@@ -72,8 +73,8 @@ func amounts(r *rank.Ranking) []string {
 	}
 	if r.Within.IsMissed() {
 		text := fmt.Sprintf("the ratio to the best is not known within %s for %s", r.Within.Goal, phrase.List(r.Within.Unmet))
-		if more := r.Within.MoreRounds; more > 0 {
-			text += ": that may need " + phrase.Count(more, "more round")
+		if least, most, known := gate.Forecast(r.Rounds, r.Rounds, float64(r.Within.MoreRounds)); known {
+			text += fmt.Sprintf(": that may need %.0f to %.0f more rounds", least, most)
 		}
 		return []string{text}
 	}

@@ -27,7 +27,7 @@ func AA(r *verdict.AAResult, resumeCommand string) doc.Document {
 	if len(gates) == 1 {
 		p := part{Verdict: gates[0]}
 		caveats = append(caveats, s.words().All(slices.DeleteFunc(leftOut(p, r.Outcome), isDetail))...)
-		facts, method = append(facts, restFacts(p.Rest, resumeCommand)...), longFacts(p)
+		facts, method = append(facts, restFacts(p.Rest, p.Pairs, resumeCommand)...), longFacts(p)
 	}
 	noise := doc.Table{Columns: []doc.Column{
 		{Heading: "load"}, {Heading: "figure"}, {Heading: "sd of a pair", Right: true}, {Heading: "change", Right: true},

@@ -3,6 +3,7 @@ package verdicts
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -150,16 +151,24 @@ func repeatFacts(command string) doc.Facts {
 	return doc.Facts{{Label: "repeat", Text: command, Command: true}}
 }
 
-// restFacts says how to go on with a gate that more pairs could decide.
-func restFacts(rest *verdict.Rest, resumeCommand string) doc.Facts {
+// restFacts says how to go on with a gate that more pairs could decide. It has had so many pairs of a case. Too few of them do not
+// tell how many it takes.
+func restFacts(rest *verdict.Rest, pairs int, resumeCommand string) (facts doc.Facts) {
 	if rest == nil {
 		return nil
 	}
-	text := phrase.Count(rest.Pairs, "more pair")
-	if rest.Time > 0 {
-		text += ", in about " + phrase.About(rest.Time)
+	cases := float64(max(1, len(rest.Cases)))
+	if least, most, known := gate.Forecast(pairs, pairs, float64(rest.Pairs)/cases); known {
+		from, to := int(cases*least), int(math.Ceil(cases*most))
+		if rest.Most >= rest.Pairs {
+			to = min(to, rest.Most)
+		}
+		text := phrase.Either(from < to, fmt.Sprintf("%d to ", from), "") + phrase.Count(to, "more pair")
+		if each := rest.Time / time.Duration(rest.Pairs); each > 0 {
+			text += fmt.Sprintf(", or %s to %s", phrase.About(time.Duration(from)*each), phrase.About(time.Duration(to)*each))
+		}
+		facts = doc.Facts{{Label: "may need", Text: text}}
 	}
-	facts := doc.Facts{{Label: "may need", Text: text}}
 	if resumeCommand != "" {
 		facts = append(facts, doc.Fact{Label: "resume", Text: resumeCommand, Command: true})
 	}

@@ -106,7 +106,7 @@ func ofTwoArms(t gate.TwoArms) *summary {
 		Result: t, outcome: t.Outcome, parts: []part{{Verdict: t.Verdict}}, reasons: t.Reasons, names: NamesOf(t.Verdict),
 		sides: t.Sides, unequal: t.Unequal, systemsDiffer: t.SystemsDiffer, within: t.Within, testCount: t.Tests, level: t.Level,
 		measured: countText(t.Pairs, t.Dropped, "pair"),
-		next:     slices.Concat(restFacts(t.Rest, t.ResumeCommand), repeatFacts(t.RepeatCommand)),
+		next:     slices.Concat(restFacts(t.Rest, t.Pairs, t.ResumeCommand), repeatFacts(t.RepeatCommand)),
 	}
 }
 
@@ -114,7 +114,7 @@ func ofManyArms(a gate.ManyArms) *summary {
 	const longestArm = 40 // characters of its name, which stands in every row
 	s := &summary{
 		Result: a, outcome: a.Outcome, reasons: a.Reasons, unequal: a.Unequal, testCount: a.Tests, level: a.Level,
-		next: slices.Concat(restFacts(a.Rest, a.ResumeCommand), repeatFacts(a.RepeatCommand)),
+		next: slices.Concat(restFacts(a.Rest, a.Pairs, a.ResumeCommand), repeatFacts(a.RepeatCommand)),
 	}
 	if a.Outcome == verdict.Pass { // only arms other than the first differ
 		s.next = nil

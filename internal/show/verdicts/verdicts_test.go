@@ -145,10 +145,11 @@ func TestPageVerdict(t *testing.T) {
 
 func TestUndecidedVerdictSaysHowToGoOn(t *testing.T) {
 	v := passOf(defaultCases)
-	v.Outcome, v.Rest = verdict.Inconclusive, &verdict.Rest{Pairs: 9, Time: 45 * time.Second}
+	v.Outcome, v.Rest = verdict.Inconclusive, &verdict.Rest{Pairs: 1, Time: 5 * time.Second, Most: 33}
+	v.Pairs = 27
 	r := gate.TwoArms{Verdict: v, ResumeCommand: "matrix ab --resume results/s"}
 	for _, text := range []string{verdicts.Of(r).Text(false), verdicts.Comment(verdicts.Of(r)).Markdown()} {
-		for _, want := range []string{"9 more pairs, in about 45s", r.ResumeCommand} {
+		for _, want := range []string{"1 to 33 more pairs, or 5.0s to 3m", r.ResumeCommand} {
 			if !strings.Contains(text, want) {
 				t.Errorf("no %q in:\n%s", want, text)
 			}

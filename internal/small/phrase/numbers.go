@@ -84,6 +84,8 @@ func Thousands(v float64) string {
 		return roundedNumber(v/million) + "M"
 	case magnitude >= 10*thousand:
 		return roundedNumber(v/thousand) + "k"
+	case magnitude < 10 && math.Abs(v-math.Round(v)) >= 0.005:
+		return withDecimals(v, 2)
 	}
 	return withDecimals(v, 0)
 }

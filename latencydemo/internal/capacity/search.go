@@ -63,7 +63,7 @@ func Run(stop cli.Stops, args []string, stdout, stderr io.Writer) int {
 		return exit.Fail(stderr, err)
 	}
 	s.stderr = stderr
-	first, err := s.resolveWorkload()
+	first, err := s.options.Plan(stderr, s.resolveWorkload)
 	if err != nil {
 		return exit.Fail(stderr, err)
 	}
@@ -118,9 +118,8 @@ func (s *capacitySearch) prepare(stop cli.Stops, plan *runplan.Plan) error {
 	return nil
 }
 
-// resolveWorkload fills in the defaults of s.options.Workload, and returns the plan of the first trial.
-func (s *capacitySearch) resolveWorkload() (*runplan.Plan, error) {
-	o := s.options
+// resolveWorkload fills in the defaults of o.Workload, and returns the plan of the first trial.
+func (s *capacitySearch) resolveWorkload(o *options.Options, stderr io.Writer) (*runplan.Plan, error) {
 	layers, err := settings.LayersFor("", os.Environ())
 	if err != nil {
 		return nil, cli.Usagef("the variable must name a YAML file of settings", "%w", err)
@@ -135,7 +134,7 @@ func (s *capacitySearch) resolveWorkload() (*runplan.Plan, error) {
 	if err := o.CheckGiven(); err != nil {
 		return nil, err
 	}
-	plan, err := target.Resolve(o.Spec(nil, s.stderr))
+	plan, err := target.Resolve(o.Spec(nil, stderr))
 	if err != nil {
 		return nil, o.Blame(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"felix/internal/felix/settings"
 	"felix/internal/judge/absolute"
 	"felix/internal/machine/remains"
+	"felix/internal/plan/advice"
 	"felix/internal/plan/deployment"
 	"felix/internal/plan/omb"
 	"felix/internal/plan/workload"
@@ -64,6 +65,8 @@ type Options struct {
 	LockHeld string // non-empty if a parent process holds the lock
 
 	Server *store.Revision // the commit of the server of --serve, if BuildServer has found one
+
+	leftOut advice.Change // the flags of Flags that do not count; see without
 
 	storedIn  string // see StoredIn
 	sessionID string // of a session that this command may begin

@@ -9,6 +9,7 @@ import (
 	"felix/internal/cli/caseflags"
 	"felix/internal/plan/omb"
 	"felix/internal/plan/workload"
+	"felix/latencydemo/internal/trial/runplan"
 )
 
 // ReadWorkload sets the flags of f for which the workload file stands, and o.Reading.
@@ -20,13 +21,13 @@ func (o *Options) ReadWorkload(f *pflag.FlagSet, search omb.Search) (err error) 
 // gives reports whether a flag sets the factor of o.Workload. With --against, --transport is that of the probe.
 func (o *Options) gives(factor string) bool {
 	ofProbe := factor == "transport" && o.Against != workload.ProbeNone
-	return !ofProbe && o.Flags.Changed(strings.ReplaceAll(factor, "_", "-"))
+	return !ofProbe && !o.leftOut.Touches(factor) && o.Flags.Changed(strings.ReplaceAll(factor, "_", "-"))
 }
 
 // CheckGiven refuses a flag that does not apply to o.Workload, even if it has its default value.
 func (o *Options) CheckGiven() error {
 	if _, err := o.Workload.ResolveGiven(o.gives); err != nil {
-		return o.Blame(cli.Usagef("latencydemo --help-all lists the flags and their values", "%w", err))
+		return o.Blame(cli.Usagef(runplan.FlagsHint, "%w", err))
 	}
 	return nil
 }

@@ -1,7 +1,6 @@
 package series
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -47,13 +46,15 @@ type trials struct {
 type saveFunc func(session.Trial, *recorder.Outcome) error
 
 func newTrials(stop cli.Stops, o *options.Options, plan *runplan.Plan, stdout, stderr io.Writer) *trials {
+	text := o.TextOutput(stdout, stderr)
+	say := func(line string) { printLines(text, func(p *display.Page) { p.Line("note", "%s", line) }) }
 	return &trials{
-		Experiment: experiment.New(experiment.Plan{Config: session.Config{Stop: stop}}),
+		Experiment: experiment.New(experiment.Plan{Config: session.Config{Stop: stop, Say: say}}),
 		options:    o,
 		plan:       plan,
 		stdout:     stdout,
 		stderr:     stderr,
-		text:       o.TextOutput(stdout, stderr),
+		text:       text,
 	}
 }
 
@@ -101,14 +102,14 @@ func keyLine(label, key string) string {
 
 // run runs trials in the order that policy chooses. It prints header before the first result and
 // calls save for each record. A failed trial does not end the series. The series ends early if the
-// user interrupts it, if a trial rejects the flags or settings, if the trials are too short, or if save fails.
+// user interrupts it, if a trial rejects the flags or settings, if no trial can be valid, or if save fails.
 //
 // The exit code is Usage if the first trial rejects the flags or settings, and Invalid if save
 // fails. Otherwise it is Valid, even if trials are invalid: the caller must check x.Done.
 func (x *trials) run(policy experiment.Policy, header string, save saveFunc) int {
 	x.Run = func(t session.Trial) (*runrecord.Record, error) { return x.runAndSave(t, header, save) }
 	switch err := x.Measure(policy); {
-	case err == nil || errors.Is(err, errRejectedLater) || errors.Is(err, errUndersized):
+	case err == nil || errors.Is(err, errRejectedLater):
 		return exit.Valid
 	case errors.Is(err, errRejected):
 		return exit.Usage
@@ -121,7 +122,6 @@ func (x *trials) run(policy experiment.Policy, header string, save saveFunc) int
 var (
 	errRejected      = errors.New("the first trial has rejected the flags")
 	errRejectedLater = errors.New("a later trial has rejected the flags")
-	errUndersized    = errors.New("the first trial is as undersized as was foreseen")
 )
 
 func (x *trials) runAndSave(t session.Trial, header string, save saveFunc) (*runrecord.Record, error) {
@@ -137,24 +137,13 @@ func (x *trials) runAndSave(t session.Trial, header string, save saveFunc) (*run
 		x.place(t, out.Record)
 		summary.PrintTrial(x.text, x.label(t), out.Record, x.options.Verbose)
 		printConnSamples(x.text, x.options, out)
-		return out.Record, cmp.Or(save(t, out), x.checkSize(out.Record))
+		return out.Record, save(t, out)
 	}
 	failed, err := x.recordFailure(t, trialErr, save)
 	if err == nil && flagsRejected {
 		err = errRejectedLater
 	}
 	return failed, err
-}
-
-// checkSize ends --trials if the first trial confirms that the length is too small. That cannot be refused beforehand, because
-// a server may be much faster than expected.
-func (x *trials) checkSize(r *runrecord.Record) error {
-	undersized := !r.Valid && !r.Interrupted && r.Has(finding.CodeUndersized)
-	if x.options.Pairs > 0 || len(x.Done()) > 0 || !undersized || x.options.Undersized(x.plan) == "" {
-		return nil
-	}
-	printLines(x.text, func(p *display.Page) { p.Line("hint", "%s", r.Obstacle().Hint) })
-	return errUndersized
 }
 
 // recordFailure prints a trial that produced no record, and returns one of the failure. It saves that only

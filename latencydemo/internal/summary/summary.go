@@ -179,7 +179,7 @@ func PrintProblems(w io.Writer, r *runrecord.Record) {
 	for _, text := range r.Reasons {
 		fmt.Fprintf(w, "latencydemo: INVALID RUN: %s\n", text)
 	}
-	if advice := r.Obstacle().Hint; advice != "" {
+	if advice := r.Hint(); advice != "" {
 		fmt.Fprintf(w, "latencydemo: hint: %s\n", advice)
 	}
 }

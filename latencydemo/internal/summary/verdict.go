@@ -180,11 +180,7 @@ func (s *summary) invalidReasons(verbose bool) {
 	if omitted := len(s.run.Reasons) - len(shown); omitted > 0 {
 		s.Line("", "and %d more reasons: %s", omitted, verboseHint)
 	}
-	advice := s.run.Obstacle().Hint
-	if f := s.run.MainFinding(); f.Code == finding.CodePublishFailed || f.Code == finding.CodeSubscriberEnded {
-		advice = f.Hint
-	}
-	if advice != "" {
+	if advice := s.run.Hint(); advice != "" {
 		s.Line("hint", "%s", advice)
 	}
 }

@@ -87,14 +87,10 @@ func (c *clients) invalidateIfSubscriberEnded(subs []role.SubscriberProgress) bo
 	}
 	for i, s := range subs {
 		if s.Err != "" {
-			hint := ""
-			if c.plan.Case.Load == workload.LoadFlood && c.plan.Case.MeasuresThroughput() && c.plan.Traits.UnlimitedQueues {
-				hint = "; --load saturate keeps the publishers from running ahead"
-			}
 			who := phrase.Either(c.plan.Case.Members() > 1, "a subscription of group", "subscriber")
 			c.log.GaveUp = "a subscription had ended"
 			code := cmp.Or(s.ErrCode, finding.CodeSubscriberEnded)
-			c.endByClient(code.Reason("%s %d.%d ended: %s%s", who, i/c.plan.Case.Fanout, i%c.plan.Case.Fanout, s.Err, hint))
+			c.endByClient(code.Reason("%s %d.%d ended: %s", who, i/c.plan.Case.Fanout, i%c.plan.Case.Fanout, s.Err))
 			return true
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"felix/internal/plan/advice"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
@@ -54,8 +55,9 @@ func TestSubscribersThatCannotKeepUpAreNamed(t *testing.T) {
 		r := run(t, t.Context(), m.Host(s))
 		want := finding.Findings{{
 			Code: finding.CodeSubscribersBusy, Blame: finding.BlameCase, Invalidates: true,
-			Text: "subscribers-busy: at 5ms a message (--slow), a subscriber takes at most 200 msg/s, and the load brings 1000 msg/s",
-			Hint: "lower --rate, or try --streams 8; or at most 700 us a message",
+			Text:   "subscribers-busy: at 5ms a message (--slow), a subscriber takes at most 200 msg/s, and the load brings 1000 msg/s",
+			Hint:   "try --rate 100; or --streams 8; or at most 700 us a message",
+			Advice: &advice.Advice{advice.Set("rate", 100), advice.Set("streams", 8), advice.Say("at most 700 us a message")},
 		}}
 		if d := cmp.Diff(want, r.AllFindings().Reasons()); d != "" {
 			t.Error(d)

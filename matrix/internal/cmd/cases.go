@@ -11,6 +11,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/cli/caseflags"
 	"felix/internal/judge/gate"
+	"felix/internal/plan/advice"
 	"felix/internal/plan/deployment"
 	"felix/internal/plan/grid"
 	"felix/internal/plan/omb"
@@ -18,6 +19,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/store"
 	"felix/internal/session"
+	"felix/internal/small/phrase"
 )
 
 // DefineCaseFlags defines the flags of latencydemo that describe a case. Call it last, because --system, --setup and --seed
@@ -88,12 +90,27 @@ func (o *Options) FindCases(c Cases) (g *grid.Grid, err error) {
 		return g, nil
 	case c.Grid == "":
 		if err = caseflags.Blame(o.Reading, err); !errors.As(err, new(*cli.UsageError)) {
-			err = &cli.UsageError{Err: err, Hint: CaseHint}
+			err = &cli.UsageError{Err: err, Hint: cmp.Or(mendCase(choice, err).Hint(advice.AsFlags), CaseHint)}
 		}
 	case !noCell && len(c.Set) == 0:
 		return nil, err
 	}
 	return nil, gate.UnfitError{Err: err}
+}
+
+// mendCase returns the flags without which the one case of choice is no longer refused.
+func mendCase(choice grid.Choice, refusal error) advice.Advice {
+	given := phrase.Each(choice.Flags, func(l grid.Level) string { return l.Factor })
+	return advice.ByRemoval(given, workload.BlamedFactor(refusal), func(change advice.Change) bool {
+		fewer := choice
+		fewer.Flags = slices.DeleteFunc(slices.Clone(choice.Flags), func(l grid.Level) bool { return change.Touches(l.Factor) })
+		g := grid.Single("flags")
+		if g.Choose(fewer) != nil {
+			return false
+		}
+		undersized, _ := grid.Undersized(&g.Cells[0], false)
+		return undersized == "" && !g.Cells[0].Case.OutrunsSubscribers()
+	})
 }
 
 // CheckServer rejects a grid that does not fit the server of t, or --keep-server.
@@ -117,7 +134,6 @@ const Unchecked = "unchecked  a dry run builds no latencydemo, which may refuse 
 // CheckSizes returns an error if the total or the duration leaves an arm no case with a valid trial. Otherwise it warns of the
 // first case that may have none, unless matrix run leaves that out.
 func (c *Console) CheckSizes(arms []*session.Arm) error {
-	const hint = "raise total or duration, or leave both out; for the latency of so few messages, give a rate"
 	compares, warning := len(arms) > 1, ""
 	for _, a := range arms {
 		cells, refusals := a.Grid.Cells, []string{}
@@ -134,7 +150,8 @@ func (c *Console) CheckSizes(arms []*session.Arm) error {
 			}
 		}
 		if len(refusals) > 0 && len(refusals) == len(cells) {
-			return cli.Usagef(hint, "%s", refusals[0])
+			ways := advice.Advice{advice.Without("total", "duration"), advice.Say("for the latency of so few messages, give a rate")}.For(&cells[0])
+			return cli.Usagef(ways.Hint(a.Grid.Spelling(ways.Change())), "%s", refusals[0])
 		}
 	}
 	if warning != "" {

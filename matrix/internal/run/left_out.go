@@ -30,15 +30,11 @@ type everyCase struct {
 	seen   int // the number of trials that it has looked at, or that an earlier invocation has run
 }
 
-// Decide leaves out the case of a trial that its server has refused, or whose first trial is as undersized as was foreseen.
+// Decide leaves out the case of a trial that its server has refused.
 func (e *everyCase) Decide(x *experiment.Experiment) (experiment.Decision, error) {
 	for _, d := range x.Done()[e.seen:] {
-		foreseen, _ := grid.Undersized(d.GridCase(), false)
-		switch main := d.Record.MainFinding(); {
-		case main.Code == finding.CodeCaseRefused:
+		if d.Record.MainFinding().Code == finding.CodeCaseRefused {
 			e.runner.leaveOut(d.Case, "the server refuses it; if you change the server, "+x.ResumeHint())
-		case main.Code == finding.CodeUndersized && !d.Record.Valid && foreseen != "" && d.Slot.Trial == 1:
-			e.runner.leaveOut(d.Case, foreseen)
 		}
 	}
 	e.seen = len(x.Done())
@@ -46,6 +42,6 @@ func (e *everyCase) Decide(x *experiment.Experiment) (experiment.Decision, error
 }
 
 func (r *runner) leaveOut(cell int, why string) {
-	r.repeats.LeftOut = append(r.repeats.LeftOut, cell)
+	r.repeats.LeaveOut(cell)
 	r.Logf("left out %s: %s", r.grid.Cells[cell].Name, why)
 }

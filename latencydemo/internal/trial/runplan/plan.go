@@ -136,12 +136,15 @@ type Description struct {
 	Settings map[string]driver.Setting
 }
 
+// FlagsHint is the hint for a case that cannot be resolved.
+const FlagsHint = "latencydemo --help-all lists the flags and their values"
+
 // New validates s as far as that is possible without its system under test. The plan needs its Traits and a call of
 // Complete. The errors of both are of type *cli.UsageError.
 func New(s Spec) (*Plan, error) {
 	c, err := s.Case.Resolve()
 	if err != nil {
-		return nil, cli.Usagef("latencydemo --help-all lists the flags and their values", "%w", err)
+		return nil, cli.Usagef(FlagsHint, "%w", err)
 	}
 	backlogHint := workload.BacklogHint(s.Case.Backlog, &c)
 	s.Case = c

@@ -93,6 +93,7 @@ func (j *judgement) conclude(r *runrecord.Record) {
 	}
 	j.nameReaderLimits(r)
 	j.judgeWork(r)
+	j.adviseOnLoad(r)
 
 	// A system that disconnects its clients is a result, not a failure.
 	cutOffBySystem := j.ClientCutOff && j.ReachedMeasuring()

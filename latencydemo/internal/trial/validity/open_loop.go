@@ -170,7 +170,7 @@ func (o openLoop) judgeDeliveries(r *runrecord.Record) {
 	switch {
 	case growth != "":
 		o.report(o.Excused(o.Plan).Lag || stallsLate || sheds, finding.CodeRateNotSustained,
-			"rate-not-sustained: "+growth+", so the latencies depend on the length of the run: lower --rate")
+			"rate-not-sustained: "+growth+", so the latencies depend on the length of the run")
 	case unexplained > max(o.publishing/4+4*o.Case.Link.RTT, longPause) && !stallsLate:
 		o.Warn(finding.CodeLongDrain, "long drain: after %v of publishing, the last delivery took another %v: "+
 			"a longer run tells a slow path from a rate that is too high",

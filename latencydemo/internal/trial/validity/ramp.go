@@ -30,15 +30,14 @@ func (j *judgement) findCapacity(series []measure.Interval) (msgsPerSec *float64
 	// With too few messages for any median, no interval is on time, and none is known to be late.
 	hasMedian := slices.ContainsFunc(series, func(i measure.Interval) bool { return i.P50Ns != nil })
 	if lastOnTime < 0 && (hasMedian || j.FellBehind) {
-		j.Invalidate(finding.CodeRampLate, "no capacity: the system was late from the start: begin the ramp with a lower --rate")
+		j.Invalidate(finding.CodeRampLate, "no capacity: the system was late from the start")
 		return nil
 	}
 	late := series[lastOnTime+1:]
 	onTimeAtEnd := len(late) <= 1 // the final interval is partial, so it does not count as late
 	// A few late intervals alone do not show a limit: RampWatch must have seen the system fall behind.
 	if onTimeAtEnd || !j.FellBehind {
-		j.Invalidate(finding.CodeRampTooShort, "no capacity: the system followed until the end: give the ramp more time, "+
-			"or begin it with a higher --rate")
+		j.Invalidate(finding.CodeRampTooShort, "no capacity: the system followed until the end")
 		return nil
 	}
 	j.judgeRamp(late)

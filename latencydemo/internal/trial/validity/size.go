@@ -8,7 +8,6 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
-	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/recorder"
@@ -57,16 +56,11 @@ func (j *judgement) judgeSize(r *runrecord.Record, sizing runsize.Sizing, offere
 		if j.EndsBySize() && sizing.AtCap(reached) && !sizing.UnlimitedQueues {
 			text += "; the run ended " + capText(sizing, reached)
 		}
-		j.Invalidate(finding.CodeBufferAbsorbed, "%s", text)
+		j.Add(j.advise(finding.CodeBufferAbsorbed.Reason("%s", text), j.smallerBacklog()...))
 	}
 	switch {
 	case undersized && !j.Sizes.AllowUndersized:
-		f := finding.CodeUndersized.Reason("%s", reason)
-		if sizing.Given {
-			total := j.WithAllStreams(sizing).SufficientTotal(reached, optional.OrZero(r.Rates.AbsorptionBytes))
-			f.Hint += fmt.Sprintf("; --total %d alone will do", total) + j.loadsForFewMessages()
-		}
-		j.Add(f)
+		j.Add(j.advise(finding.CodeUndersized.Reason("%s", reason), j.largerRun(r, sizing, reached)...))
 	case undersized:
 		j.Warn(finding.CodeUndersized, "%s (allowed by --allow-undersized)", reason)
 	case grade == runsize.GradeCapped:
@@ -83,16 +77,4 @@ func capText(sizing runsize.Sizing, reached runsize.RunProgress) string {
 		return fmt.Sprintf("after %d deliveries: raise --max-deliveries", sizing.MaxDeliveries)
 	}
 	return fmt.Sprintf("after %.0f minutes: give a longer --duration", runsize.MaxAutoTime.Minutes())
-}
-
-// loadsForFewMessages continues the hint of an undersized run, for a user who has meant the small total.
-func (j *judgement) loadsForFewMessages() string {
-	if j.Sizes.Total == 0 {
-		return ""
-	}
-	hint := "; for the latency of so few messages, give a --rate"
-	if j.Case.Acks == workload.AcksNone && !j.has(workload.NoDeliveries) {
-		hint += fmt.Sprintf("; to send them at once, replace --total with --burst %d", j.Sizes.Total)
-	}
-	return hint
 }

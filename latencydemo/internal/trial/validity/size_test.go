@@ -46,7 +46,7 @@ func TestUndersizedRunDoesNotBlameTheServer(t *testing.T) {
 	r := &runrecord.Record{Rates: runrecord.Rates{RunBytes: 2e6, PeakBacklogBytes: 2e6, WindowNs: 1e7}}
 	tr.Sizes.Total = 2000
 	tr.judgeSize(r, tr.Sizing(nil), 2000, false)
-	if hint := tr.verdict.Findings.First(finding.CodeUndersized).Hint; !strings.Contains(hint, "--total 270000 ") {
+	if hint := tr.verdict.Findings.First(finding.CodeUndersized).Hint; !strings.Contains(hint, "--total 270000;") {
 		t.Errorf("hint %q, want a total of four windows", hint)
 	}
 	if r.SetFindings(tr.verdict.Findings); r.HasFault() || !r.Has(finding.CodeUndersized) {

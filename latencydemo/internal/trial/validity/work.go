@@ -37,13 +37,18 @@ func (j *judgement) judgeWork(r *runrecord.Record) {
 	switch j.Case.Load {
 	case workload.LoadOpen:
 		f.Text += ", and " + load + " brings " + phrase.Thousands(w.Offered) + " msg/s"
-		f.Hint = "lower --rate, or try " + w.Remedy().Text(advice.AsFlags)
+		const withinReach = 20 // times their capacity, beyond which more subscribers would only overload the machine
+		ways := advice.Advice{j.atShareOfRate(w.Capacity / w.Offered / 2)}
+		if w.Offered <= withinReach*w.Capacity {
+			ways = append(ways, w.Remedy()...)
+		}
+		f = j.advise(f, ways...)
 	case workload.LoadSaturate:
 		f.Text += ", so over a quarter of the run waited in buffers"
-		f.Hint = "give a longer --duration or none, or a smaller --lead or --batch"
+		f = j.advise(f, j.smallerBacklog()...)
 	default:
 		f.Text += ", and the publishers ran ahead"
-		f.Hint = "use --load saturate, or a --rate that the subscribers can follow"
+		f = j.advise(f, saturated)
 	}
 	j.verdict.Findings = slices.DeleteFunc(j.verdict.Findings, fellBehind)
 	for i, other := range j.verdict.Findings {

@@ -1,0 +1,118 @@
+package systems_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"felix/internal/plan/advice"
+	"felix/internal/plan/workload"
+	"felix/internal/record/finding"
+	"felix/internal/record/runrecord"
+	"felix/internal/testkit/racetest"
+	"felix/latencydemo/internal/trial/runplan"
+	"felix/latencydemo/internal/trial/trialtest"
+	"felix/latencydemo/internal/trial/validity"
+)
+
+// provocation is a case that gets a finding with advice.
+type provocation struct {
+	code   finding.Code
+	levels string
+	with   func(*runplan.Spec) // what no flag sets; may be nil
+}
+
+func serving(rate float64) func(*runplan.Spec) {
+	return func(s *runplan.Spec) { s.Simulated = &runplan.SimulatedBroker{Rate: rate} }
+}
+
+// dawdling makes publishers with a schedule slow.
+func dawdling(s *runplan.Spec) {
+	if s.Case.FixedRate() {
+		s.Sizes.Canary.Pause = 4 * time.Millisecond
+	}
+}
+
+var provocations = []provocation{
+	{finding.CodeUndersized, "load=saturate acks=none total=300", serving(400)},
+	{finding.CodeUndersized, "rate=max acks=none lead=2KiB total=400", serving(400)},
+	{finding.CodeUndersized, "system=redis load=flood total=40000", nil},
+	{finding.CodeBufferAbsorbed, "rate=max acks=none lead=2MiB duration=2s", serving(200)},
+	{finding.CodeSubscribersBusy, "rate=100 slow=*:50ms duration=2s", nil},
+	{finding.CodeSubscribersBusy, "rate=max slow=*:50ms lead=16KiB duration=2s warmup=0", nil},
+	{finding.CodeRateNotAchieved, "rate=1000 acks=none duration=2s", serving(400)},
+	{finding.CodeRateNotSustained, "rate=300 acks=none duration=2s", serving(200)},
+	{finding.CodeRateNotSustained, "rate=100:1s,150:1s acks=none duration=8s", serving(100)},
+	{finding.CodeGeneratorBound, "system=redis rate=1000 duration=1s", dawdling},
+	{finding.CodeRampLate, "rate=5000 ramp=1s acks=none", serving(1000)},
+	{finding.CodeRampTooShort, "rate=200 ramp=1s acks=none duration=2s", serving(2000)},
+	{finding.CodeSubscriberEnded, "system=redis policy=production load=flood payload=64KiB slow=*:20MB", nil},
+}
+
+func TestEveryAdvisedCodeIsFollowed(t *testing.T) {
+	for _, code := range validity.Advised {
+		if !slices.ContainsFunc(provocations, func(p provocation) bool { return p.code == code }) {
+			t.Errorf("no row provokes %s", code)
+		}
+	}
+}
+
+// Every change that a finding offers must end it. In simulated time, where no busy machine interferes, the trial must be valid too.
+func TestAdviceEndsItsFinding(t *testing.T) {
+	racetest.Heavy(t)
+	for _, p := range provocations {
+		t.Run(p.code.String(), func(t *testing.T) {
+			t.Parallel()
+			var levels advice.Way
+			for word := range strings.FieldsSeq(p.levels) {
+				factor, level, _ := strings.Cut(word, "=")
+				levels = levels.Set(factor, level)
+			}
+			plain, err := workload.NewCase().Resolve()
+			if err != nil {
+				t.Fatal(err)
+			}
+			c, r := p.run(t, workload.PlannedCase{Case: plain}, levels.Change)
+			f := r.MainFinding()
+			if f.Code != p.code || f.Advice == nil {
+				t.Fatalf("reasons %q with the hint %q, want %s with advice", r.Reasons, f.Hint, p.code)
+			}
+			t.Log(f.Hint)
+			for _, way := range *f.Advice {
+				if way.Change == nil {
+					continue
+				}
+				if _, after := p.run(t, c, way.Change); after.Has(p.code) || !after.Valid && c.Case.System == workload.SystemFelix {
+					t.Errorf("%s: reasons %q", advice.Advice{way}.Hint(advice.AsFlags), after.Reasons)
+				}
+			}
+		})
+	}
+}
+
+// run changes c, and measures it. Felix runs in simulated time.
+func (p provocation) run(t *testing.T, c workload.PlannedCase, change advice.Change) (changed workload.PlannedCase, r *runrecord.Record) {
+	t.Helper()
+	changed, err := c.Changed(change)
+	if err != nil {
+		t.Fatal(err)
+	}
+	edit := func(s *runplan.Spec) {
+		s.Sizes.SetFrom(changed.Sizes)
+		if p.with != nil {
+			p.with(s)
+		}
+	}
+	if changed.Case.System != workload.SystemFelix {
+		return changed, trialtest.Run(t, changed.Case, edit)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		r = trialtest.Run(t, changed.Case, func(s *runplan.Spec) {
+			edit(s)
+			*s = trialtest.NewMachine(t).Host(*s)
+		})
+	})
+	return changed, r
+}

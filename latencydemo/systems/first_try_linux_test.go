@@ -14,7 +14,7 @@ import (
 // elsewhere starts the command $SERVER in a network of its own, and runs its arguments as nobody in another. Nothing leaves the two.
 const elsewhere = `ip link set lo up
 	unshare --net sh -c "until ip addr add 10.0.0.2/24 dev far 2>/dev/null; do sleep 0.05; done; ip link set far up; exec $SERVER" >/dev/null 2>&1 &
-	trap "kill $!" EXIT
+	trap "kill -KILL $!" EXIT # Redis would stay if it could not save, as when its directory is gone
 	until [ "$(readlink /proc/$!/ns/net)" != "$(readlink /proc/$$/ns/net)" ]; do sleep 0.05; done
 	ip link add near type veth peer name far netns $!
 	ip addr add 10.0.0.1/24 dev near

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"felix/internal/judge/causes"
+	"felix/internal/plan/advice"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
@@ -69,6 +70,15 @@ func TestAdviceCanBeFollowed(t *testing.T) {
 		if diff := cmp.Diff(tt.want, optional.OrZero(bottleneckOf(r)).Try); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", tt.plant, diff)
 		}
+	}
+}
+
+func TestAdviceForAGrid(t *testing.T) {
+	r := recorded(t, "client-window/jetstream-prefetch")
+	r.Bottleneck = bottleneckOf(r)
+	r.Respell(func(advice.Change) advice.Spelling { return advice.AsGrid })
+	if diff := cmp.Diff("system.prefetch: 160 in the grid", r.Bottleneck.Try); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
 

@@ -132,6 +132,9 @@ func TestChangedEvidence(t *testing.T) {
 		{"a quota stops each message of a closed loop", "none/sound-redis", throttledIn(1), runrecord.BottleneckQuota},
 		{"or only a few", "none/sound-redis", throttledIn(0.1), none},
 		{"a slow machine makes QUIC's round trip long", "network-delay/felix-distance", func(r *record) { r.Link = nil }, none},
+		{"without acks, no publisher waits for a round trip", "network-delay/felix-acks-from-afar", func(r *record) {
+			r.Case.Acks = workload.AcksNone
+		}, runrecord.BottleneckUnknown},
 		{"a thin lead fills the CPUs with small sends", "machine/nats-fanout", func(r *record) {
 			r.Case.Streams, r.Case.Batch, r.Case.Payload, r.Rates.Lead.MeanBytes, r.Rates.Lead.WaitShare = 80, 1, 256, 12<<10, 0.99
 		}, runrecord.BottleneckLead},

@@ -72,7 +72,8 @@ func roundTrip(res result, c *workload.Case, p path) *evidence {
 	if res.scope == connecting {
 		onTheWay = perLogin * rtt
 	}
-	closed, more := c.Load == workload.LoadClosed && res.scope != connecting, advice.Set("inflight", ample*c.Inflight)
+	closed := c.Load == workload.LoadClosed && c.Acks != workload.AcksNone && res.scope != connecting
+	more := advice.Set("inflight", ample*c.Inflight)
 	switch {
 	case !p.far(p.rttNs) || res.medianNs == 0 || onTheWay < most*res.medianNs:
 		return nil

@@ -264,6 +264,7 @@ func TestNoCauseOutlastsItsEpisode(t *testing.T) {
 		"it waited for the disk, up to 34.0 ms longer than usual":        {Sign: runrecord.SignDisk, DiskNs: 50 * ms},
 		"it removed expired keys for up to 34.0 ms":                      {Sign: runrecord.SignExpiry, ReportedNs: 50 * ms},
 		"it reports up to 34.0 ms more of garbage collection than usual": {Sign: runrecord.SignCollector, ReportedNs: 50 * ms},
+		"a congestion window fell to 20 % of its usual size":             {Sign: runrecord.SignWindow, WindowShare: new(0.2)}, // in stored records
 		"it reports 50.0 ms more of CPU time than usual":                 {Sign: runrecord.SignReportedCPU, ReportedNs: 50 * ms},
 		"it reports a fork of 50.0 ms, from before the episode":          {Sign: runrecord.SignFork, ReportedNs: 50 * ms},
 		"another client's KEYS ran for 50.0 ms, from before the episode": {Sign: runrecord.SignOtherClient, Command: "KEYS", ReportedNs: 50 * ms},

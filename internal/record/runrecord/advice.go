@@ -32,8 +32,11 @@ func (r *Record) Hint() string {
 	return r.Obstacle().Hint
 }
 
-// Respell words the advice of the findings for the command that the user has run.
+// Respell words the advice of the findings and of the bottleneck for the command that the user has run.
 func (r *Record) Respell(spelling func(advice.Change) advice.Spelling) {
+	if b := r.Bottleneck; b != nil && b.Advice != nil {
+		b.Try = b.Advice.Text(spelling(b.Advice.Change()))
+	}
 	for i, f := range r.Findings {
 		if f.Advice != nil {
 			r.Findings[i] = f.Advising(*f.Advice, spelling(f.Advice.Change()))

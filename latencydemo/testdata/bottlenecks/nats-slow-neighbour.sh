@@ -4,4 +4,4 @@ nats
 [ "$view" = hidden ] || target+=(--broker-admin "http://$addr:7222")
 perl -MIO::Socket::INET -e '$s = IO::Socket::INET->new(shift); print $s qq(CONNECT {"name":"audit-log","verbose":false}\r\nSUB $ARGV[0] 1\r\n);
   select undef, undef, undef, 0.01 while sysread $s, $_, 30000' "$addr:7000" "$(either latency another)" &
-measure --rate max --payload 4KiB --batch 16
+measure --stream latency --rate max --payload 4KiB --batch 16

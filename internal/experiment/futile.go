@@ -44,7 +44,7 @@ func (x *Experiment) stopFutileCases(p Policy, ran []session.Done) error {
 // isFutile reports whether r is invalid through its case, and by more than trials differ from each other.
 func isFutile(r *runrecord.Record) bool {
 	const nearMiss = runsize.MinThroughputTime * 3 / 4
-	switch c := r.Case.Planned(); r.Obstacle().Code {
+	switch c := r.Case.AsAsked(); r.Obstacle().Code {
 	case finding.CodeUndersized:
 		foreseen, hopeless := grid.Undersized(c, false)
 		brief := time.Duration(r.Rates.WindowNs) < nearMiss

@@ -39,7 +39,7 @@ func Bottleneck(r *runrecord.Record, o *Observed) *runrecord.Bottleneck {
 
 // advised returns b with those of the ways that are open to the case of r.
 func advised(r *runrecord.Record, b runrecord.Bottleneck, ways ...advice.Way) *runrecord.Bottleneck {
-	open := advice.Advice(ways).For(r.Case.Planned())
+	open := advice.Advice(ways).For(r.Case.AsAsked())
 	if b.Try = open.Text(advice.AsFlags); open.Change() != nil {
 		b.Advice = open
 	}

@@ -9,8 +9,8 @@ import (
 	"felix/internal/small/optional"
 )
 
-// Planned returns the case and its length, as they were asked for.
-func (c *Case) Planned() *workload.PlannedCase {
+// AsAsked returns the case and its length, as they were asked for.
+func (c *Case) AsAsked() *workload.PlannedCase {
 	return &workload.PlannedCase{Case: c.Case, Sizes: workload.Sizes{
 		Total: optional.OrZero(c.Total), Duration: time.Duration(optional.OrZero(c.DurationNs)),
 		Warmup: c.Warmup, WarmupTime: time.Duration(c.WarmupNs),
@@ -19,7 +19,7 @@ func (c *Case) Planned() *workload.PlannedCase {
 
 // Try words those of the ways that are open to the case, as Bottleneck.Try has them. It returns "" if none is.
 func (c *Case) Try(ways ...advice.Way) string {
-	return advice.Advice(ways).For(c.Planned()).Text(advice.AsFlags)
+	return advice.Advice(ways).For(c.AsAsked()).Text(advice.AsFlags)
 }
 
 // Hint says what to do about a trial that is not valid, or returns "". The usual hint of a fault is left out, unless the trial was

@@ -31,7 +31,7 @@ func (j *judgement) advise(f finding.Finding, ways ...advice.Way) finding.Findin
 	if !slices.Contains(Advised, f.Code) {
 		return f
 	}
-	asked := new(j.CaseRecord()).Planned()
+	asked := new(j.CaseRecord()).AsAsked()
 	if limit := j.Sizes.MaxDeliveries; limit != workload.DefaultMaxDeliveries {
 		asked.Sizes.MaxDeliveries = limit
 	}

@@ -49,8 +49,8 @@ func TestWindowThatBoundsTheRateIsNamed(t *testing.T) {
 		if tt.inflight > 0 {
 			p.Case.Load = workload.LoadClosed
 		}
-		tt.window.Setting = "ahead"
-		p.Description.Windows = runplan.WindowsUnder("--system-set", tt.window)
+		tt.window.Setting = "publish_inflight_bytes"
+		p.Description.Windows = runplan.WindowsUnder("--client-set", tt.window)
 		o.Results.Subs = &role.Result{RoundTripNs: int64(tt.noted)}
 		latencies := hist.New()
 		latencies.RecordN(int64(time.Second), 100)
@@ -65,7 +65,7 @@ func TestWindowThatBoundsTheRateIsNamed(t *testing.T) {
 		p.Sizes.AllowUndersized = true
 		evidence := recorder.Evidence{Measurement: recorder.Measurement{Merged: merged, ByClients: r.Counts}}
 		v := validity.Judge(r, p, o, evidence)
-		if f := v.Findings.First(finding.CodeWindowLimited); strings.HasSuffix(f.Text, "--system-set ahead") != tt.named {
+		if f := v.Findings.First(finding.CodeWindowLimited); strings.Contains(f.Text, "try --client-set publish_inflight_bytes=") != tt.named {
 			t.Errorf("%s: findings %v", tt.why, v.Findings)
 		}
 	}

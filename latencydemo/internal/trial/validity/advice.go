@@ -86,7 +86,7 @@ func (j *judgement) adviseOnLoad(r *runrecord.Record) {
 		var ways advice.Advice
 		switch f.Code {
 		case finding.CodeRateNotAchieved, finding.CodeRateNotSustained, finding.CodeGeneratorBound:
-			if c.Ramp == 0 {
+			if !j.has(workload.PlannedOverrun) {
 				ways = advice.Advice{lower, saturated.Noting("for the highest rate")}
 			}
 		case finding.CodeSubscriberEnded:

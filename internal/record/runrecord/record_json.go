@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"felix/internal/plan/workload"
+	"felix/internal/small/secret"
 )
 
 // Encode returns the record as one newline-terminated line of JSON.
@@ -27,7 +28,7 @@ func Parse(line []byte) (*Record, error) {
 		return nil, err
 	}
 	r.Case.Case = r.Case.Restored()
-	r.HideSecrets() // an older latencydemo has left them in
+	r.hideSecrets(secret.StoredArgs) // an older latencydemo has left them in
 	return &r, nil
 }
 

@@ -9,8 +9,10 @@ import (
 )
 
 // HideSecrets masks the secrets in the command line and the texts of r. It replaces slices and maps instead of changing
-// them, so it may be called on a shallow copy. Encode and Parse call it.
-func (r *Record) HideSecrets() {
+// them, so it may be called on a shallow copy. Encode calls it.
+func (r *Record) HideSecrets() { r.hideSecrets(secret.Args) }
+
+func (r *Record) hideSecrets(maskArgs func([]string) []string) {
 	r.Case.Key = secret.Key(r.Case.Key)
 	r.Reasons = secret.HideEach(r.Reasons, r.Command...)
 	r.Warnings = secret.HideEach(r.Warnings, r.Command...)
@@ -23,9 +25,9 @@ func (r *Record) HideSecrets() {
 	if r.Error != nil {
 		r.Error = new(secret.Hide(*r.Error, r.Command...))
 	}
-	r.Command = secret.Args(r.Command)
+	r.Command = maskArgs(r.Command)
 	if words := secret.Words(r.Rerun); len(words) > 0 {
-		if masked := secret.Args(words[1:]); !slices.Equal(masked, words[1:]) {
+		if masked := maskArgs(words[1:]); !slices.Equal(masked, words[1:]) {
 			r.Rerun = Rerun(masked)
 		}
 	}

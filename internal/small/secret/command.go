@@ -12,6 +12,10 @@ import (
 // the name of a file, and stays.
 func Args(args []string) []string { return new(finder).args(args) }
 
+// StoredArgs is Args for arguments that are read from a record. It masks only the secrets that it recognizes, because which other
+// words are harmless was decided where the record was made, and stored data opens whole.
+func StoredArgs(args []string) []string { return (&finder{onlyRecognized: true}).args(args) }
+
 // Command returns a shell command, such as that of --serve, with each word masked that is not known to be harmless. A
 // reference such as --pass "$PW" stays, and so does the name of a file in the working directory or in one of dirs.
 func Command(command string, dirs ...string) string {
@@ -46,7 +50,9 @@ func Identity(command string) string {
 func IsMasked(text string) bool { return strings.Contains(text, Mask) }
 
 func (f *finder) args(args []string) []string {
-	f.dirs, f.labels = slices.Concat(valuesOf(args, "--serve-dir"), valuesOf(args, "--repo")), labelsOfArms(args)
+	if !f.onlyRecognized {
+		f.dirs, f.labels = slices.Concat(valuesOf(args, "--serve-dir"), valuesOf(args, "--repo")), labelsOfArms(args)
+	}
 	masked := slices.Clone(args)
 	for i, arg := range args {
 		flag, value, joined := strings.Cut(arg, "=")
@@ -78,7 +84,10 @@ func valuesOf(args []string, flag string) (values []string) {
 func (f *finder) flagValue(flag, value string) string {
 	switch flag {
 	case "--serve", "--build":
-		return f.onlyHarmless(f.shell(value))
+		if value = f.shell(value); f.onlyRecognized {
+			return value
+		}
+		return f.onlyHarmless(value)
 	case "--launch":
 		return f.seal(strings.Join(strings.Fields(value), " "))
 	case "--setup", "--fault":
@@ -87,7 +96,7 @@ func (f *finder) flagValue(flag, value string) string {
 		return Key(value)
 	case "--set", "--only":
 		factor, list, hasLevels := strings.Cut(value, "=")
-		if name, ok := strings.CutPrefix(factor, variablePrefix); ok && hasLevels {
+		if name, ok := strings.CutPrefix(factor, variablePrefix); ok && hasLevels && !f.onlyRecognized {
 			return factor + "=" + f.levelList(flag, name, list)
 		}
 		if factor == "setup" || factor == "fault" {

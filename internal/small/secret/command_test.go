@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/small/phrase"
 	"felix/internal/small/secret"
 )
@@ -163,4 +165,16 @@ func FuzzCommand(f *testing.F) {
 			t.Errorf("Words(Shell(%q)) = %q", command, got)
 		}
 	})
+}
+
+func TestStoredArgsLoseOnlyRecognizedSecrets(t *testing.T) {
+	for _, tt := range []struct{ stored, want []string }{
+		{[]string{"--serve", "srv --user bench gone/data --pass s3cret"}, []string{"--serve", "srv --user bench gone/data --pass ***"}},
+		{[]string{"--set", "env.MODE=Fast"}, []string{"--set", "env.MODE=Fast"}},
+		{[]string{"--head-set", "env.MODE=Fast,env.TOKEN=s3cret"}, []string{"--head-set", "env.MODE=Fast,env.TOKEN=***"}},
+	} {
+		if diff := cmp.Diff(tt.want, secret.StoredArgs(tt.stored)); diff != "" {
+			t.Errorf("(-want +got):\n%s", diff)
+		}
+	}
 }

@@ -54,6 +54,8 @@ func isSwitch(value string) bool {
 
 // finder masks secrets by their position, and collects what it has masked.
 type finder struct {
+	onlyRecognized bool // it leaves what is merely not known to be harmless
+
 	values    []string // the secrets
 	variables []string // the variables from which a shell command takes secrets, as PW in --pass "$PW"
 

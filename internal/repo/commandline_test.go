@@ -81,7 +81,7 @@ func TestOneCommandLine(t *testing.T) {
 		{"latencydemo --group-size 1,2", 2, "matrix run --set group_size=1,2"},
 		{"latencydemo --fanout 1,100", 2, "write 1100"},
 		{"latencydemo capacity --limit max<1s", 2, "want a percentile and a time"},
-		{"latencydemo --rate max --inflight 8 --duration 1s", 2, "hint: try the run without --inflight and --duration"},
+		{"latencydemo --rate max --inflight 8 --duration 1s", 2, "hint: try the run without --rate"},
 		{"latencydemo capacity --limit p99<0ms", 2, "want a percentile and a time"},
 		{"analysis table --formt md", 2, "did you mean --format?"},
 		{"latencydemo --total 300 --limit p50<1min --report --session c", 0, filepath.Join("c", "report.html")},

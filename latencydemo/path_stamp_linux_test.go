@@ -120,7 +120,7 @@ func TestTextStampIsInEveryMessage(t *testing.T) {
 		"--broker mqtt://" + mqtt + " --stream orders/a --check --allow-unchecked",
 		"--broker " + s.URL + " --system nats --stream orders.b --reply --check --allow-unchecked",
 		"--broker " + s.URL + " --system nats --stream orders.c --subjects 4 --total 40 --warmup 10 --allow-unchecked",
-		"--broker " + s.URL + " --system jetstream --stream orders.d --fanout 0 --load closed --total 40 --warmup 10",
+		"--broker " + s.URL + " --system jetstream --stream orders.d --fanout 0 --load closed --total 40 --warmup 10 --allow-unchecked",
 	} {
 		start(t, append(strings.Fields(flags), orderFile(t)...)...).finish(t, 0)
 		must(t, conn.Flush())

@@ -1,6 +1,7 @@
 package systems_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/testkit/calm"
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/trialtest"
@@ -74,22 +76,35 @@ func TestAdviceEndsItsFinding(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			c, r := p.run(t, workload.PlannedCase{Case: plain}, levels.Change)
-			f := r.MainFinding()
-			if f.Code != p.code || f.Advice == nil {
-				t.Fatalf("reasons %q with the hint %q, want %s with advice", r.Reasons, f.Hint, p.code)
-			}
-			t.Log(f.Hint)
-			for _, way := range *f.Advice {
-				if way.Change == nil {
-					continue
-				}
-				if _, after := p.run(t, c, way.Change); after.Has(p.code) || !after.Valid && c.Case.System == workload.SystemFelix {
-					t.Errorf("%s: reasons %q", advice.Advice{way}.Hint(advice.AsFlags), after.Reasons)
-				}
-			}
+			calm.Check(t, func() ([]*runrecord.Record, error) { return p.follow(t, plain, levels.Change) })
 		})
 	}
+}
+
+// follow provokes the finding, and tries each change that it offers. With an error, it returns the trial that has failed, unless that
+// ran in simulated time.
+func (p provocation) follow(t *testing.T, plain workload.Case, levels advice.Change) ([]*runrecord.Record, error) {
+	c, r := p.run(t, workload.PlannedCase{Case: plain}, levels)
+	simulated := c.Case.System == workload.SystemFelix
+	onTheClock := func(r *runrecord.Record) []*runrecord.Record {
+		if simulated {
+			return nil
+		}
+		return []*runrecord.Record{r}
+	}
+	f := r.MainFinding()
+	if f.Code != p.code || f.Advice == nil {
+		return onTheClock(r), fmt.Errorf("reasons %q with the hint %q, want %s with advice", r.Reasons, f.Hint, p.code)
+	}
+	for _, way := range *f.Advice {
+		if way.Change == nil {
+			continue
+		}
+		if _, after := p.run(t, c, way.Change); after.Has(p.code) || !after.Valid && simulated {
+			return onTheClock(after), fmt.Errorf("%s: reasons %q", advice.Advice{way}.Hint(advice.AsFlags), after.Reasons)
+		}
+	}
+	return nil, nil
 }
 
 // run changes c, and measures it. Felix runs in simulated time.

@@ -122,3 +122,22 @@ func TestServerThatCrashesWhileStopping(t *testing.T) {
 		}
 	}
 }
+
+func TestSyncPeriodReachesTheRecord(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	if _, err := exec.LookPath("redis-server"); err != nil {
+		racetest.Missing(t, "redis-server: apt-get install redis-server")
+	}
+	c := workload.Case{Payload: 64}
+	must(t, c.System.UnmarshalText([]byte("redis-streams")))
+	for policy, want := range map[string]time.Duration{"everysec": time.Second, "no": 0} {
+		r := trialtest.Run(t, c, func(s *runplan.Spec) {
+			s.Sizes = runplan.Sizes{Total: 20, Warmup: 10, IdleTimeout: 20 * time.Second}
+			s.Serve = runplan.Serve{Command: "redis-server --bind {host} --port {port} --dir {dir} --appendonly yes --appendfsync " + policy}
+		})
+		if got := time.Duration(r.Config.SyncPeriodNs); got != want {
+			t.Errorf("appendfsync %s: a period of %v, want %v", policy, got, want)
+		}
+	}
+}

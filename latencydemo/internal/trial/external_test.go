@@ -161,7 +161,8 @@ func TestToldDropsCountUnderEveryLoad(t *testing.T) {
 		s.Sizes.Total, s.Sizes.Warmup = 50_000, 5000
 		r := run(t, t.Context(), s)
 		told, own := optional.OrZero(r.Counts.Dropped.Subscriber), optional.OrZero(r.Counts.Dropped.Client)
-		if told == 0 || told+own != r.Counts.Lost || own > 0 && len(c.Case.ClientSet) == 0 {
+		// A client that drops reads so fast that the broker need not.
+		if clientDrops := len(c.Case.ClientSet) > 0; r.Counts.Lost == 0 || told+own != r.Counts.Lost || own > 0 && !clientDrops {
 			t.Errorf("%s: of %d lost, the broker has dropped %d and the client %d", name, r.Counts.Lost, told, own)
 		}
 		if f := r.Findings.First(finding.CodeUnaccounted, finding.CodeLost, finding.CodeStoppedWaiting); f.Found() {

@@ -70,8 +70,12 @@ func TestEveryPolicyIsKilledAndResumed(t *testing.T) {
 				b, dir := newBench(t, "FAKE_AB=none "+tt.fake+fake), filepath.Join(t.TempDir(), "s")
 				args := tt.args(b)
 				code, stdout, stderr := b.call(append(args, "--cooldown", "0", "--session", dir)...)
+				resume := []string{args[0], "--resume", dir}
+				if i := slices.Index(args, "--build"); args[0] == "bisect" { // it builds on, and has not stored all words
+					resume = append(resume, args[i:i+2]...)
+				}
 				for ; code < 0 && kills < 100; kills++ {
-					code, stdout, stderr = b.call(args[0], "--resume", dir)
+					code, stdout, stderr = b.call(resume...)
 				}
 				if wantMatch(t, stdout+stderr, tt.says); code != tt.code {
 					t.Fatalf("exit code %d after %d kills, want %d:\n%s%s", code, kills, tt.code, stdout, stderr)

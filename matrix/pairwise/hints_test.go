@@ -12,6 +12,11 @@ var remedies = []struct {
 	pattern *regexp.Regexp
 	apply   func(f flags, match []string)
 }{
+	{regexp.MustCompile(`hint: try the run without ([^;]+)`), func(f flags, match []string) {
+		for word := range strings.FieldsSeq(match[1]) {
+			delete(f, strings.Trim(word, "-,"))
+		}
+	}},
 	{regexp.MustCompile(`hint: .*leave --([a-z-]+)(?: and --([a-z-]+))? out`), leaveOut},
 	{regexp.MustCompile(`--([a-z-]+).* hint: leave the flag out`), leaveOut},
 	{regexp.MustCompile(`hint: .*?use --([a-z-]+) (\S+)$`), set},

@@ -224,7 +224,7 @@ tasks:
   race:
     desc: Runs the quick and the heavy tests under the race detector
     cmds:
-      - go test -race -vet=off -timeout 1h {{.CLI_ARGS}} ./...
+      - go test -race -cpu 1 -vet=off -timeout 1h {{.CLI_ARGS}} ./...
 
   soak:
     desc: 'Holds a broker to what it promises under load, restarts and leaving clients, for 5 minutes (-- 30m: for 30)'

@@ -193,7 +193,7 @@ func (v slowVerifier) Verify(tenant, token string) (*broker.Grant, error) {
 // TestTokensBesideThoseOfOthers checks that a client does not wait for all tokens that other
 // clients sent before. It once did.
 func TestTokensBesideThoseOfOthers(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2)) // so that the broker verifies one token at a time
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // so that the broker verifies one token at a time
 	run(t, "48 tokens on 3 connections", broker.Config{Verifier: slowVerifier{}}, func(t *testing.T, n *Net) {
 		for range 3 {
 			c := n.Dial()

@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/plan/advice"
 	"felix/internal/plan/workload"
@@ -23,15 +26,29 @@ import (
 type provocation struct {
 	code   finding.Code
 	levels string
-	with   func(*runplan.Spec) // what no flag sets; may be nil
+	with   func(*testing.T, *runplan.Spec) // what no flag sets; may be nil
 }
 
-func serving(rate float64) func(*runplan.Spec) {
-	return func(s *runplan.Spec) { s.Simulated = &runplan.SimulatedBroker{Rate: rate} }
+func serving(rate float64) func(*testing.T, *runplan.Spec) {
+	return func(_ *testing.T, s *runplan.Spec) { s.Simulated = &runplan.SimulatedBroker{Rate: rate} }
+}
+
+// pausingRedis measures a server that answers nobody for a while, so that the clients that come meanwhile pile up.
+func pausingRedis(t *testing.T, s *runplan.Spec) {
+	server := startCrowdedRedis(t)
+	s.Case.Topology, s.Case.SystemSet = workload.TopologyExternal, runplan.WithTLSOff(nil)
+	s.External = &runplan.External{Addr: server.addr, Stream: "latency"}
+	s.Sizes.IdleTimeout = 20 * time.Second
+	var once sync.Once
+	s.Progress = func(p runplan.Progress) {
+		if p.Phase == runplan.PhaseMeasure {
+			once.Do(func() { server.Do(t.Context(), "CLIENT", "PAUSE", "4500") })
+		}
+	}
 }
 
 // dawdling makes publishers with a schedule slow.
-func dawdling(s *runplan.Spec) {
+func dawdling(_ *testing.T, s *runplan.Spec) {
 	if s.Case.FixedRate() {
 		s.Sizes.Canary.Pause = 4 * time.Millisecond
 	}
@@ -51,11 +68,25 @@ var provocations = []provocation{
 	{finding.CodeRampLate, "rate=5000 ramp=1s acks=none", serving(1000)},
 	{finding.CodeRampTooShort, "rate=200 ramp=1s acks=none duration=2s", serving(2000)},
 	{finding.CodeSubscriberEnded, "system=redis policy=production load=flood payload=64KiB slow=*:20MB", nil},
+	{finding.CodeDrainTooSlow, "rate=200 acks=none duration=1s warmup=0", serving(0.5)},
+	{finding.CodeOutOfTime, "rate=max acks=none lead=512 total=100000 warmup=0", serving(2)},
+}
+
+// narrowLink carries about 1,100 messages a second in each direction.
+const narrowLink = "system=redis-streams link=rate=10mbit payload=1KiB warmup=0 "
+
+// costly are provocations that take long, or all processors.
+var costly = []provocation{
+	{finding.CodeBacklogTooSmall, narrowLink + "fanout=10 rate=250 backlog=100msgs", nil},
+	{finding.CodeBacklogNotStored, narrowLink + "rate=40000 backlog=80000msgs", nil},
+	{finding.CodeBacklogNotDrained, narrowLink + "fanout=10 rate=130 backlog=600msgs", nil},
+	{finding.CodeCrowdBehind, "system=redis rate=10 churn=550 duration=6s", pausingRedis},
+	{finding.CodeCrowdLate, "system=redis rate=10 churn=24000 duration=200ms", nil},
 }
 
 func TestEveryAdvisedCodeIsFollowed(t *testing.T) {
 	for _, code := range validity.Advised {
-		if !slices.ContainsFunc(provocations, func(p provocation) bool { return p.code == code }) {
+		if !slices.ContainsFunc(slices.Concat(provocations, costly), func(p provocation) bool { return p.code == code }) {
 			t.Errorf("no row provokes %s", code)
 		}
 	}
@@ -67,18 +98,29 @@ func TestAdviceEndsItsFinding(t *testing.T) {
 	for _, p := range provocations {
 		t.Run(p.code.String(), func(t *testing.T) {
 			t.Parallel()
-			var levels advice.Way
-			for word := range strings.FieldsSeq(p.levels) {
-				factor, level, _ := strings.Cut(word, "=")
-				levels = levels.Set(factor, level)
-			}
-			plain, err := workload.NewCase().Resolve()
-			if err != nil {
-				t.Fatal(err)
-			}
-			calm.Check(t, func() ([]*runrecord.Record, error) { return p.follow(t, plain, levels.Change) })
+			p.check(t)
 		})
 	}
+}
+
+func TestAdviceEndsCostlyFindings(t *testing.T) {
+	racetest.Only(t, racetest.Bottlenecks)
+	for _, p := range costly {
+		t.Run(p.code.String(), p.check)
+	}
+}
+
+func (p provocation) check(t *testing.T) {
+	var levels advice.Way
+	for word := range strings.FieldsSeq(p.levels) {
+		factor, level, _ := strings.Cut(word, "=")
+		levels = levels.Set(factor, level)
+	}
+	plain, err := workload.NewCase().Resolve()
+	if err != nil {
+		t.Fatal(err)
+	}
+	calm.Check(t, func() ([]*runrecord.Record, error) { return p.follow(t, plain, levels.Change) })
 }
 
 // follow provokes the finding, and tries each change that it offers. With an error, it returns the trial that has failed, unless that
@@ -92,11 +134,15 @@ func (p provocation) follow(t *testing.T, plain workload.Case, levels advice.Cha
 		}
 		return []*runrecord.Record{r}
 	}
-	f := r.MainFinding()
-	if f.Code != p.code || f.Advice == nil {
+	f := r.Findings.Reasons().First(p.code)
+	if f.Advice == nil || r.MainFinding().Advice == nil {
 		return onTheClock(r), fmt.Errorf("reasons %q with the hint %q, want %s with advice", r.Reasons, f.Hint, p.code)
 	}
-	for _, way := range *f.Advice {
+	ways := *f.Advice
+	if main := r.MainFinding(); !cmp.Equal(main.Advice, f.Advice) { // the user sees that of the main finding
+		ways = slices.Concat(ways, *main.Advice)
+	}
+	for _, way := range ways {
 		if way.Change == nil {
 			continue
 		}
@@ -117,7 +163,7 @@ func (p provocation) run(t *testing.T, c workload.PlannedCase, change advice.Cha
 	edit := func(s *runplan.Spec) {
 		s.Sizes.SetFrom(changed.Sizes)
 		if p.with != nil {
-			p.with(s)
+			p.with(t, s)
 		}
 	}
 	if changed.Case.System != workload.SystemFelix {

@@ -132,8 +132,12 @@ func (w *Work) Evidence() string {
 	return text + fmt.Sprintf("a subscriber takes at most %s msg/s", phrase.Thousands(w.Capacity))
 }
 
-// Remedy says what would carry more.
+// Remedy says what would carry more. It is empty if nothing would.
 func (w *Work) Remedy() advice.Advice {
+	const withinReach = 20 // times their capacity, beyond which more subscribers would only overload the machine
+	if w.Offered > withinReach*w.Capacity && !workload.Has(w.c, workload.PlannedOverrun) {
+		return nil
+	}
 	traits, members := w.c.System.Traits(), w.c.Members()
 	traits.Groups = traits.Groups || members > 1 // traits are known only where the driver is
 	traits.Partitions = traits.Partitions || w.idle > 0

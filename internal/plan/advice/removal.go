@@ -3,12 +3,12 @@ package advice
 import "slices"
 
 // ByRemoval returns the ways to mend a refused case by leaving out as few of its given factors as possible. accepts asks the
-// planner. blamed, which may be "", is tried first, and then the length, which is the least loss.
+// planner. blamed, which may be "", is tried first, then the length, which is the least loss, and then the rate, which may be too high.
 // What is measured stays, because without it the answer would be to another question.
 func ByRemoval(given []string, blamed string, accepts func(Change) bool) (ways Advice) {
 	const mostRemoved, mostWays, mostTries = 4, 2, 300
 	given = slices.DeleteFunc(slices.Clone(given), func(f string) bool { return f == "system" || f == "setup" })
-	for _, first := range []string{"duration", "total", blamed} {
+	for _, first := range []string{"rate", "duration", "total", blamed} {
 		if i := slices.Index(given, first); i > 0 {
 			given = slices.Insert(slices.Delete(given, i, i+1), 0, first)
 		}

@@ -26,7 +26,7 @@ func (c *Case) Try(ways ...advice.Way) string {
 // broken off for it.
 func (r *Record) Hint() string {
 	f := r.MainFinding()
-	if f.Advice != nil || f.Code == finding.CodePublishFailed || f.Code == finding.CodeSubscriberEnded || f.Code == finding.CodeDrainTooSlow {
+	if f.Advice != nil || f.Code == finding.CodePublishFailed || f.Code == finding.CodeSubscriberEnded || f.Code.Info().Cause == finding.CauseBehind {
 		return f.Hint
 	}
 	return r.Obstacle().Hint

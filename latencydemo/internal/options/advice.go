@@ -3,6 +3,7 @@ package options
 import (
 	"errors"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -30,7 +31,8 @@ func (o *Options) Plan(stderr io.Writer, planner func(*Options, io.Writer) (*run
 			given = append(given, strings.ReplaceAll(flag.Name, "-", "_"))
 		}
 	})
-	ways := advice.ByRemoval(given, workload.BlamedFactor(err), func(change advice.Change) bool {
+	blamed := workload.BlamedFactor(err)
+	ways := advice.ByRemoval(given, blamed, func(change advice.Change) bool {
 		fewer, err := asGiven.without(change)
 		if err != nil {
 			return false
@@ -38,8 +40,10 @@ func (o *Options) Plan(stderr io.Writer, planner func(*Options, io.Writer) (*run
 		p, err := planner(fewer, io.Discard)
 		return err == nil && fewer.Undersized(p) == "" && !p.Case.OutrunsSubscribers()
 	})
-	// A hint of the refusal's own may know a better way, but with more than one fault it would only lead to the next refusal.
-	if faults := len(ways.Change()); faults > 1 || faults == 1 && (refusal.Hint == runplan.FlagsHint || refusal.Hint == "") {
+	// A hint of the refusal's own may know a better way, but beside another fault it would only lead to the next refusal.
+	least := ways.Change()
+	otherFault := len(least) > 1 || blamed != "" && !slices.ContainsFunc(ways, func(w advice.Way) bool { return w.Change.Touches(blamed) })
+	if least != nil && (otherFault || slices.Contains([]string{"", runplan.FlagsHint, runplan.SystemsHint}, refusal.Hint)) {
 		return nil, &cli.UsageError{Err: err, Hint: ways.Hint(advice.AsFlags)}
 	}
 	return nil, err

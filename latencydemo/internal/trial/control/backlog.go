@@ -28,6 +28,8 @@ type BacklogWatch struct {
 	Over    bool
 	Result  runrecord.Backlog
 	Finding finding.Finding // why the subscribers have not caught up; zero if they have, or if something else ended the run
+	// StoreFull says that the backlog was not stored because the system had stopped taking messages, and not because it was slow.
+	StoreFull bool
 
 	size      int64         // of the backlog
 	step      int64         // 1 % of it
@@ -38,7 +40,7 @@ type BacklogWatch struct {
 
 	lagSum, samples float64        // before the pause
 	began           BacklogSample  // the start of Phase
-	lastStep        BacklogSample  // when the lag last shrank by a step
+	lastStep        BacklogSample  // when the lag last moved by a step
 	atHead          *BacklogSample // since when only skipped messages are missing, and none of them has come
 }
 
@@ -80,10 +82,10 @@ func (w *BacklogWatch) beforePause(s BacklogSample) {
 	switch {
 	case s.At < w.leadIn:
 	case w.Result.UsualLagBytes > w.size/2:
-		w.giveUp(finding.CodeBacklogTooSmall, "backlog-too-small: the subscribers were %s behind before any pause: lower --rate, or raise --backlog",
+		w.giveUp(finding.CodeBacklogTooSmall, "backlog-too-small: the subscribers were %s behind before any pause",
 			workload.MB(w.Result.UsualLagBytes))
 	default:
-		w.Phase, w.began = role.Filling, s
+		w.Phase, w.began, w.lastStep = role.Filling, s, s
 		w.Result.PausedAtNs = new(int64(s.At))
 	}
 }
@@ -95,8 +97,11 @@ func (w *BacklogWatch) filling(s BacklogSample) {
 		w.Phase, w.began, w.lastStep = role.Draining, s, s
 		w.Result.ResumedAtNs = new(int64(s.At))
 	case took > w.fillLimit:
-		w.giveUp(finding.CodeBacklogNotStored, "backlog-not-stored: the system took only %s of %s in %v: lower --rate or --backlog",
+		w.StoreFull = s.At-w.lastStep.At > w.patience
+		w.giveUp(finding.CodeBacklogNotStored, "backlog-not-stored: the system took only %s of %s in %v",
 			workload.MB(s.Lag), workload.MB(w.size), took.Round(time.Second))
+	case s.Lag >= w.lastStep.Lag+w.step:
+		w.lastStep = s
 	}
 }
 
@@ -115,7 +120,7 @@ func (w *BacklogWatch) draining(s BacklogSample) {
 		w.lastStep = s
 	case s.At-w.lastStep.At > w.patience:
 		w.giveUp(finding.CodeBacklogNotDrained, "backlog-not-drained: %v after the pause the subscribers were %s behind, "+
-			"and had gained less than 1 %% of the backlog in %v: lower --rate",
+			"and had gained less than 1 %% of the backlog in %v",
 			took.Round(time.Second), workload.MB(s.Lag), w.patience.Round(time.Second))
 	}
 }

@@ -4,6 +4,7 @@ package runplan
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -139,6 +140,9 @@ type Description struct {
 // FlagsHint is the hint for a case that cannot be resolved.
 const FlagsHint = "latencydemo --help-all lists the flags and their values"
 
+// SystemsHint is the hint for a case that its system cannot run.
+const SystemsHint = "docs/reference/systems.md says what each system can do"
+
 // New validates s as far as that is possible without its system under test. The plan needs its Traits and a call of
 // Complete. The errors of both are of type *cli.UsageError.
 func New(s Spec) (*Plan, error) {
@@ -223,10 +227,10 @@ func (s *Spec) checkAgainstCase() error {
 			"--burst %d cannot be used with --total or --duration", c.Burst)
 	}
 	if no := workload.Refuses(c, workload.UseDuration); no != nil && s.Sizes.Duration > 0 {
-		return cli.Usagef(no.Hint, "%s", no.Text)
+		return &cli.UsageError{Err: &workload.FactorError{Factor: "duration", Err: errors.New(no.Text)}, Hint: no.Hint}
 	}
 	if no := workload.Refuses(c, workload.UseTotal); no != nil && s.Sizes.Total > 0 {
-		return cli.Usagef(no.Hint, "%s", no.Text)
+		return &cli.UsageError{Err: &workload.FactorError{Factor: "total", Err: errors.New(no.Text)}, Hint: no.Hint}
 	}
 	if err := s.checkProfileFits(); err != nil {
 		return err

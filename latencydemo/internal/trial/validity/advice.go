@@ -17,7 +17,9 @@ import (
 var Advised = []finding.Code{
 	finding.CodeUndersized, finding.CodeBufferAbsorbed, finding.CodeSubscribersBusy, finding.CodeRateNotAchieved,
 	finding.CodeRateNotSustained, finding.CodeGeneratorBound, finding.CodeSubscriberEnded,
-	finding.CodeRampLate, finding.CodeRampTooShort,
+	finding.CodeRampLate, finding.CodeRampTooShort, finding.CodeDrainTooSlow, finding.CodeOutOfTime,
+	finding.CodeBacklogTooSmall, finding.CodeBacklogNotStored, finding.CodeBacklogNotDrained,
+	finding.CodeCrowdBehind, finding.CodeCrowdLate,
 }
 
 var (
@@ -86,9 +88,28 @@ func (j *judgement) adviseOnLoad(r *runrecord.Record) {
 		var ways advice.Advice
 		switch f.Code {
 		case finding.CodeRateNotAchieved, finding.CodeRateNotSustained, finding.CodeGeneratorBound:
-			if !j.has(workload.PlannedOverrun) {
+			if j.verdict.Findings.Has(finding.CodeBacklogNotStored) {
+				ways = j.storableBacklog(r, lower)
+			} else if !j.has(workload.PlannedOverrun) {
 				ways = advice.Advice{lower, saturated.Noting("for the highest rate")}
 			}
+		case finding.CodeDrainTooSlow:
+			ways = advice.Advice{gentler}
+		case finding.CodeOutOfTime:
+			if j.ReachedMeasuring() && !c.FixedRate() {
+				ways = advice.Advice{advice.Set("duration", "10s").Without("total")}
+			}
+		case finding.CodeBacklogTooSmall:
+			ways = advice.Advice{lower}
+			if carried >= minShareOfRate { // the lag is that of the way, and not of a queue that grows
+				ways = advice.Advice{advice.Set("backlog", workload.Backlog(twoDigits(10*float64(r.Backlog.UsualLagBytes))))}
+			}
+		case finding.CodeBacklogNotStored:
+			ways = j.storableBacklog(r, lower)
+		case finding.CodeBacklogNotDrained:
+			ways = advice.Advice{lower}
+		case finding.CodeCrowdBehind, finding.CodeCrowdLate:
+			ways = advice.Advice{j.slowerCrowd()}
 		case finding.CodeSubscriberEnded:
 			if j.outranSubscribers(r, f) {
 				ways = advice.Advice{gentler}
@@ -104,6 +125,29 @@ func (j *judgement) adviseOnLoad(r *runrecord.Record) {
 			j.verdict.Findings[i] = j.advise(f, ways...)
 		}
 	}
+}
+
+// storableBacklog returns the ways out of a run in which the system has not taken the whole backlog. If it has stopped taking
+// messages, its store is full, and a lower rate would only take longer to get there.
+func (j *judgement) storableBacklog(r *runrecord.Record, lowerRate advice.Way) advice.Advice {
+	if j.Backlog.StoreFull {
+		lowerRate = advice.Way{}
+	}
+	return advice.Advice{lowerRate.Set("backlog", workload.Backlog(twoDigits(float64(r.Backlog.StoredBytes)/2)))}
+}
+
+// slowerCrowd returns the way that lets clients come at a quarter of the rate at which they have got through. That leaves room
+// for the load, which they have held up.
+func (j *judgement) slowerCrowd() advice.Way {
+	seen := optional.OrZero(optional.OrZero(j.Results.Crowd).Crowd)
+	factor, rate, came := "churn", j.Case.Churn, &seen.Churn
+	if j.Case.ConnectRate > 0 {
+		factor, rate, came = "connect_rate", j.Case.ConnectRate, &seen.Idle
+	}
+	if came.Done == 0 {
+		return advice.Way{}
+	}
+	return advice.Set(factor, roundRate(rate*float64(came.Done)/float64(came.Tried)/4))
 }
 
 // outranSubscribers reports whether the load, and no planned hindrance or defect, explains that the server cut a subscriber off.

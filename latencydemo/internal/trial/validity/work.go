@@ -37,12 +37,7 @@ func (j *judgement) judgeWork(r *runrecord.Record) {
 	switch j.Case.Load {
 	case workload.LoadOpen:
 		f.Text += ", and " + load + " brings " + phrase.Thousands(w.Offered) + " msg/s"
-		const withinReach = 20 // times their capacity, beyond which more subscribers would only overload the machine
-		ways := advice.Advice{j.atShareOfRate(w.Capacity / w.Offered / 2)}
-		if w.Offered <= withinReach*w.Capacity {
-			ways = append(ways, w.Remedy()...)
-		}
-		f = j.advise(f, ways...)
+		f = j.advise(f, append(advice.Advice{j.atShareOfRate(w.Capacity / w.Offered / 2)}, w.Remedy()...)...)
 	case workload.LoadSaturate:
 		f.Text += ", so over a quarter of the run waited in buffers"
 		f = j.advise(f, j.smallerBacklog()...)

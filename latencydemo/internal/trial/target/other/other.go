@@ -51,7 +51,7 @@ func New(p *runplan.Plan) (sut.Target, error) {
 			"--system %s: this latencydemo has no such driver; want %s", c.System, enum.OneOf(workload.SystemNames()))
 	}
 	if err := c.System.Traits().Check(c); err != nil {
-		return nil, cli.Usagef("docs/reference/systems.md says what each system can do", "%w", err)
+		return nil, cli.Usagef(runplan.SystemsHint, "%w", err)
 	}
 	o := &otherSystem{plan: p, system: found, trial: driver.Trial{Case: *c, Seed: p.Sizes.Seed, UsersServer: p.UsersServer, End: p.End}}
 	o.trial.NearKeys, o.trial.Longest, o.trial.Away = p.NearKeys, p.LongestLoad(), p.LongestAbsence()
@@ -173,7 +173,7 @@ func (o *otherSystem) configure() error {
 
 	o.promise, err = o.system.Promise(&o.trial)
 	if err != nil {
-		return cli.Usagef("docs/reference/systems.md says what each system can do",
+		return cli.Usagef(runplan.SystemsHint,
 			"--system %s: %w", o.trial.Case.System, err)
 	}
 	o.promise.TLS = o.trial.TLS

@@ -85,7 +85,7 @@ func farPlanOf(p *runplan.Plan) (*runplan.Plan, error) {
 	c.System, c.SystemSet = s.System, s.SystemSet
 	var err error
 	if *c, err = c.Resolve(); err != nil {
-		return nil, cli.Usagef("docs/reference/systems.md says what each system can do", "%w", err)
+		return nil, cli.Usagef(runplan.SystemsHint, "%w", err)
 	}
 	return &far, nil
 }

@@ -93,7 +93,7 @@ func (Driver) Settings() []driver.Setting {
 func (Driver) Promise(t *driver.Trial) (runrecord.Promise, error) {
 	p := runrecord.Promise{Ack: runrecord.AckStored, SlowReader: runrecord.SlowCatchUp, Batch: t.Batch()}
 	if t.Case.Acks == workload.AcksNone {
-		return p, errors.New("without acks the server may drop what it has no time to store: use --acks per_batch or per_message")
+		return p, errors.New("without acks the server may drop what it has no time to store")
 	}
 	if t.Set[factDiscard] == "" { // the server has not told yet what its streams are like
 		if _, err := newStreamConfig(t); err != nil {

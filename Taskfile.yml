@@ -257,6 +257,11 @@ tasks:
     cmds:
       - go test ./matrix/planted -run '^TestBars$' -count 1 -timeout 5h -v -bars . {{.CLI_ARGS}}
 
+  gate:gains:
+    desc: 'Tries the default gate on eight gains and ten times on equal builds, in an hour (-- -gains client: some; -- -gains equal: those)'
+    cmds:
+      - go test ./matrix/planted -run '^TestGains$' -count 1 -timeout 5h -v -gains . {{.CLI_ARGS}}
+
   gate:times:
     desc: 'Prints how long five default gates take, in 15 minutes (-- -times redis: one; -- -beside /DIR: also with the commands in DIR)'
     deps: [servers]

@@ -188,7 +188,7 @@ func TestFailureBeginsWithTheAnswer(t *testing.T) {
 		t.Fatal(err)
 	}
 	for command, want := range map[string]string{
-		"gate":                  `^FAIL[^\n]*\ncause +the stage broker ingress .*\nnext .*\nwhere .*interval.* p50 .*\nto accept [^\]]*\]\n$`,
+		"gate":                  `^FAIL[^\n]*\ncause +the stage broker ingress .*\nnext .*\nwhere .*interval.* p50 .*\nto accept [^\n]*--accept[^\n]*\n$`,
 		"gate --format md":      `^### FAIL.*\*cause\*.*\*\*to accept.*<summary>Why</summary>`,
 		"gate --format comment": `^### FAIL[^\n]*\n\n- \*\*cause\*\* the stage broker ingress .*to accept[^\n]*\n\n<details><summary>Chart</summary>[^<]*</details>\n$`,
 		"gate --format github":  `^::error [^\n]*%0Acause `,

@@ -88,11 +88,11 @@ func TestChartOfRatios(t *testing.T) {
 	text := textOf(pictures["comparison.svg"])
 	want := strings.Join([]string{
 		`Against nats, felix is worse in 15 and better in 4 of 20 figures`,
-		`felix is better\nnats is better\ndelivered \(higher is better\)\nload=saturate`,
+		`← favours felix\nfavours nats →\ndelivered \(higher is better\)\nload=saturate`,
 		`\npayload=64 batch=1 fanout=1\n[^\n]* MB/s\n[23]\.\d+ \[[^\n]*\]  n=7\nbetter`,
 		`\npayload=64 batch=1 fanout=10\n`,
 		`\npayload=4096 batch=64 fanout=10\n[^\n]*\nn/a  n=0\nno valid trial`,
-		`felix is better\nnats is better\np50 \(lower is better\)`, `\nload=closed\n`, `\nload=open\n`,
+		`← favours felix\nfavours nats →\np50 \(lower is better\)`, `\nload=closed\n`, `\nload=open\n`,
 		`p99 \(lower is better\)`,
 		`no result`, `payload=512`, `not at nats`, `Planned, but not measured: [^\n]*payload=768`,
 	}, ".*")

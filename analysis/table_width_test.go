@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -22,8 +23,8 @@ func TestTablesOfRealSessionsFitATerminal(t *testing.T) {
 			t.Fatalf("%s: exit code %d: %s", file, code, &stderr)
 		}
 		lines := strings.Split(strings.TrimSpace(stdout.String()), "\n")
-		if !strings.HasPrefix(lines[0], "The trials agree") && !strings.Contains(lines[0], " uncertain: ") {
-			t.Errorf("%s: the conclusion is not first: %s", file, lines[0])
+		if !regexp.MustCompile(`^the [a-z ]+ is \d`).MatchString(lines[0]) {
+			t.Errorf("%s: the result is not first: %s", file, lines[0])
 		}
 		for _, line := range lines {
 			if n := utf8.RuneCountInString(line); n > display.Columns {

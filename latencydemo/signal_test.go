@@ -332,7 +332,7 @@ func TestCtrlCEndsTheContest(t *testing.T) {
 	if text := s.waitUntilGone(t); strings.Count(text, "interrupted: draining") != 1 {
 		t.Errorf("stderr: %s", text)
 	}
-	for _, want := range []string{"(?s)pair 0 .*FAILED: .*pair 0 .*FAILED: ", "pair 1 .* INTERRUPTED", "ended early after 0 of 3 pairs", "INVALID     no pair is complete"} {
+	for _, want := range []string{"(?s)warm-up .*FAILED: .*warm-up .*FAILED: ", "pair 1 .* INTERRUPTED", "ended early after 0 of 3 pairs", "INVALID     no pair is complete"} {
 		if !regexp.MustCompile(want).Match(s.out.Bytes()) {
 			t.Errorf("stdout lacks %q:\n%s", want, s.out.Bytes())
 		}

@@ -67,7 +67,7 @@ func TestABOfABranchThatLacksCommits(t *testing.T) {
 		"first HEAD --dry-run": {0, 0, 0},
 	} {
 		code, out := b.script("matrix ab --target bench.yml " + sides)
-		got := result{code, strings.Count(out, "head lacks 2 commits of base"), strings.Count(out, "waivers: [")}
+		got := result{code, strings.Count(out, "head lacks 2 commits of base"), strings.Count(out, "to accept ")}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s: %s%s", sides, diff, out)
 		}

@@ -40,7 +40,7 @@ func TestPrintedWaiverAcceptsTheFailure(t *testing.T) {
 	args := append(strings.Fields("ab --cooldown 0 --sentinel 0 --no-report --no-explain"), twoBinaries(b)...)
 	const batches = "only: [batch=64]\n"
 	const line = `(?s)\nto accept +(waivers: .*?\}\])\n`
-	printed := b.want(1, line, append(args, "--gate", b.gateFile(batches))...)
+	printed := b.want(1, line, append(args, "-v", "--gate", b.gateFile(batches))...)
 	waivers := regexp.MustCompile(line).FindStringSubmatch(printed)
 	if waivers == nil {
 		t.FailNow()

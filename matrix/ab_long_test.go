@@ -47,7 +47,7 @@ func TestABFailsALeakInTheLongCase(t *testing.T) {
 	b.want(1, `FAIL`, "ab", "--resume", "cut", "--no-report")
 	wantPairs("cut", 5, 10)
 
-	printed := b.want(1, `^FAIL: the server's memory grows by 1.00 MB/min in head`, append(args, "--session-dir=first")...)
+	printed := b.want(1, `^FAIL: the server's memory grows by 1.00 MB/min in head`, append(args, "--session-dir=first", "-v")...)
 	wantPairs("first", 5, 1)
 	repeat := repeatArgs(t, printed)
 	b.want(1, `^FAIL: the server's memory grows`, append(repeat, "--session=second", "--no-report")...)

@@ -241,7 +241,7 @@ func TestABBudget(t *testing.T) {
 	b := newBench(t, "FAKE_AB=none")
 	args := append(twoBinaries(b), "--gate", b.gateFile(oneCell), "--sentinel", "0", "--cooldown", "0", "--session-dir", filepath.Join(b.dir, "s"))
 	code, _, stderr := b.ab("ab", append(args, "--budget", "1ms")...)
-	if code != 2 || !strings.Contains(stderr, "may be too short") || strings.Contains(stderr, "pair 0 of") {
+	if code != 2 || !strings.Contains(stderr, "may be too short") || strings.Contains(stderr, "warm-up pair of") {
 		t.Errorf("exit code %d\n%s", code, stderr)
 	}
 	if err := os.RemoveAll(filepath.Join(b.dir, "s")); err != nil {

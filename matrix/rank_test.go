@@ -227,5 +227,5 @@ func TestABNamesBothSystems(t *testing.T) {
 	b := newBench(t, "FAKE_AB=none")
 	_, _, stderr := b.ab("ab", "--base-target", "redis://127.0.0.1:1", "--head-target", "nats://"+fakeHeadAddr, "--bin", executable(t),
 		"--rate", "1000", "--looks", "8", "--no-explain")
-	wantMatch(t, stderr, `^base +redis://.*\nhead +nats://.*\nduration .*\nsession .*\nmatrix: pair 0 of 1000 msg/s: base p50 \d+ us, head p50 `)
+	wantMatch(t, stderr, `^base +redis://.*\nhead +nats://.*\nduration .*\nsession .*\nmatrix: warm-up pair of 1000 msg/s: base p50 \d+ us, head p50 `)
 }

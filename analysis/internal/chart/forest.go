@@ -20,7 +20,7 @@ import (
 // the ratio head / base of one metric in one benchmark case, with its confidence interval. The axis is mirrored for a metric in
 // which higher is better, so that better is always on the left. Each run of rows with one metric has a heading:
 //
-//	         p99  head is better | base is better
+//	         p99  ← favours head | favours base →
 //	 payload=256                 |  ---o---        1.150 [1.110, 1.190]  n=20
 //	payload=4096               --o--               1.000 [0.980, 1.020]  n=20
 //	                             1
@@ -248,9 +248,9 @@ func (f *Forest) axisLabel() string {
 // NoResult is the Metric of the rows for cases that could not be compared at all.
 const NoResult = "no result"
 
-// writeSides says on each side of the line at x who is better there, if there is room for it.
+// writeSides says on each side of the line at x whom a ratio there favours, if there is room for it.
 func (f *Forest) writeSides(c draw.Canvas, x, y vg.Length) {
-	below, above := f.Head+" is better", f.Base+" is better"
+	below, above := "← favours "+f.Head, "favours "+f.Base+" →"
 	y -= boldStyle.lineHeight() / 4
 	if x-sideGap-boldStyle.width(below) >= c.Min.X {
 		boldStyle.draw(c, x-sideGap, y, right, below)

@@ -157,6 +157,8 @@ func (s *Screen) title(t session.Trial) string {
 		return strings.TrimSpace(t.Arm.Name+" at "+name) + phrase.Either(t.Sizes != nil, ", longer trial", "")
 	case t.Arm.Name == "":
 		return fmt.Sprintf("trial %d of %s", t.Slot.Trial, name)
+	case t.Pair == experiment.WarmUpPair:
+		return fmt.Sprintf("warm-up %s of %s", cmp.Or(s.Unit, "pair"), name)
 	default:
 		return fmt.Sprintf("%s %d of %s", cmp.Or(s.Unit, "pair"), t.Pair, name)
 	}

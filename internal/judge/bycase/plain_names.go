@@ -158,6 +158,8 @@ func plainTerms(k casekey.Key) (words []string) {
 			words = append(words, t.Level+" per batch")
 		case t.Factor == "fanout":
 			words = append(words, phrase.Either(t.Level == "0", "no", t.Level)+" subscribers")
+		case t.Factor == "awake":
+			words = append(words, phrase.Either(t.Level == "on", "CPUs kept from idling", "CPUs allowed to idle"))
 		case t.Factor == "rate":
 			words = append(words, t.Level+" msg/s")
 		case at >= 0 && strings.Contains(special[at].words, "#"):

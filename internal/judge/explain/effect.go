@@ -43,7 +43,7 @@ func (e Effect) MarshalJSON() ([]byte, error) {
 // effects compares the results by which the case is judged.
 func (t *Trials) effects() (out []Effect) {
 	metrics := t.Case.ComparedMetrics()
-	for _, m := range slices.Concat(t.KnownWorse, t.limitedMetrics(), t.changedInSpeed(), t.Sessions.changedResults()) { // an earlier test may judge more, such as memory
+	for _, m := range slices.Concat(t.KnownWorse, t.limitedMetrics(), t.changedInGate(), t.Sessions.changedResults()) { // an earlier test may judge more, such as memory
 		if !slices.Contains(metrics, m) {
 			metrics = append(metrics, m)
 		}
@@ -98,6 +98,7 @@ func (e *Effect) acceptEarlierTests(t *Trials) {
 	} else if knownWorse && !e.Significant { // a test with another interval has shown it, such as that of a ranking
 		e.Significant, e.Low, e.High = true, math.NaN(), math.NaN()
 	}
+	e.Established = e.Established || e.OfAllocations() && t.Paired && t.isSeveralTimesApart(e.Metric)
 	if !e.AsMeasured {
 		e.Delta, e.DeltaLow, e.DeltaHigh = Number(e.Base*(e.Ratio-1)), Number(e.Base*(e.Low-1)), Number(e.Base*(e.High-1))
 	}
@@ -109,7 +110,7 @@ func (e *Effect) acceptGate(r *verdict.MetricResult, knownWorse bool) {
 		e.ConfirmedBy = e.N
 	}
 	e.adopt(r.Cell)
-	large := r.IsJudged() && r.Significant && leastSize(r.Change) > contrast.By(1+verdict.DefaultFailMargin).Size() // whatever the gate's margins
+	large := r.IsJudged() && r.Significant && r.Size() >= math.Log1p(verdict.LeastGain) // whatever the gate's margins
 	e.N, e.Established = r.Pairs, knownWorse || confirmed || r.Improved || large
 	e.Gated, e.proved, e.failed = true, r.ExceedsMargin(), r.Outcome == verdict.Fail
 	if e.proved {
@@ -143,14 +144,28 @@ func (c *Case) ProvedServerCPU() *Effect {
 	return nil
 }
 
-// changedInSpeed returns the rates, latencies and CPU times in which a gate has judged a change.
-func (t *Trials) changedInSpeed() (metrics []runrecord.Metric) {
+// changedInGate returns the rates, latencies and CPU times in which a gate has judged a change, and beside them the allocations
+// that may be their cause.
+func (t *Trials) changedInGate() (metrics []runrecord.Metric) {
 	for i := range t.Judged {
 		if r := &t.Judged[i]; r.IsJudged() && r.ChangedInSpeed() {
 			metrics = append(metrics, r.Metric)
 		}
 	}
+	for _, m := range []runrecord.Metric{runrecord.AllocBytesPerDelivery, runrecord.ClientAllocBytesPerDelivery} {
+		if len(metrics) > 0 && t.isSeveralTimesApart(m) && (!m.Info().OfClients || !t.onlyServersDiffer()) {
+			metrics = append(metrics, m)
+		}
+	}
 	return metrics
+}
+
+// isSeveralTimesApart reports whether m is several times as high in every trial of one side as in any of the other.
+func (t *Trials) isSeveralTimesApart(m runrecord.Metric) bool {
+	const fewestPairs = 3
+	s := t.values(m.Value)
+	return s.n() >= fewestPairs && (verdict.SeveralTimesWorse(m, slices.Max(s.base), slices.Min(s.head)) ||
+		verdict.SeveralTimesWorse(m, slices.Max(s.head), slices.Min(s.base)))
 }
 
 // limitedMetrics returns the metrics of the broken limits, if they can be compared by their ratio. A growth may be 0 or negative.

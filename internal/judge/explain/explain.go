@@ -138,6 +138,7 @@ func Explain(base, head string, cases []Trials) *Explanation {
 		allCases[i].findCauses(&cases[i], len(cases))
 		allCases[i].divideChange()
 		allCases[i].Site = allCases[i].findSite()
+		allCases[i].dropContradicted()
 		if allCases[i].tailChanged() {
 			allCases[i].Episodes = cases[i].episodes()
 		}
@@ -183,7 +184,7 @@ func newCase(t *Trials, base, head string) Case {
 }
 
 // sortScore ranks the case by how clearly its sides differ. An excess of invalid trials on one side
-// weighs most, then an effect that has failed a gate, then a broken limit,
+// weighs most, then an effect that has failed a gate, then a broken limit or the change that the verdict begins with,
 // then any significant effect, then a significant place. The signal-to-noise ratio of
 // the effects breaks ties.
 func (c *Case) sortScore() float64 {
@@ -205,7 +206,7 @@ func (c *Case) sortScore() float64 {
 		}
 		score = max(score, effectScore)
 	}
-	if len(c.Trials.BrokenLimits) > 0 {
+	if len(c.Trials.BrokenLimits) > 0 || c.Trials.Headlined && c.Certain() {
 		score += limitWeight
 	}
 	if c.Invalid != nil {

@@ -335,7 +335,7 @@ func TestCauseOfLowerRate(t *testing.T) {
 	}
 }
 
-// The cause of smaller packets was that our clients take more time.
+// The cause of smaller packets was that the clients take more time.
 func TestCauseOfARateBeginsWithItsOrigin(t *testing.T) {
 	m := newMachine(4)
 	trial := func(perCall int64, cpuNs float64) func() *runrecord.Record {
@@ -348,7 +348,7 @@ func TestCauseOfARateBeginsWithItsOrigin(t *testing.T) {
 		}
 	}
 	x := explain.Explain("base", "head", []explain.Trials{pairs(14, trial(30, 1.5e9), trial(1, 4e9))})
-	const want = "publishers to broker: datagrams a send call 30.0 -> 1.00, and our clients take more time: "
+	const want = "publishers to broker: datagrams a send call 30.0 -> 1.00, and the clients take more time: "
 	if got := explained.CauseSentence(&x.Cases[0]); !strings.HasPrefix(got, want) {
 		t.Errorf("cause %q, want it to begin with %q", got, want)
 	}

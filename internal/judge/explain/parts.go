@@ -29,7 +29,7 @@ var partNames = map[PartKind]string{
 	PartSleep:    "sleeping and locks",
 	PartRunQueue: "waiting for a CPU",
 	PartNetwork:  "the network",
-	PartClients:  "our clients",
+	PartClients:  "the clients",
 }
 
 // String returns the kind in words, such as "waiting for the disk".

@@ -3,7 +3,9 @@ package explain
 import (
 	"slices"
 
+	"felix/internal/machine/cputime"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/optional"
 )
 
 // Cause returns the part that accounts for the change, or nil if too much is unexplained. Whatever slows a server also adds some
@@ -49,6 +51,26 @@ func (c *Case) Origin() *Change {
 		return nil
 	}
 	return &c.Where[0]
+}
+
+// dropContradicted takes from c.Same what the parts or the functions show to have changed. They are measured apart, and the
+// counters of a whole process can hide them.
+func (c *Case) dropContradicted() {
+	var topics []string
+	for _, p := range c.Parts {
+		topics = append(topics, partTopics[p.Kind]...)
+	}
+	for _, f := range optional.OrZero(c.Code).Functions {
+		if topics = append(topics, cpuTime); f.Purpose == cputime.Memory {
+			topics = append(topics, allocations)
+		}
+	}
+	c.Same = slices.DeleteFunc(c.Same, func(x Change) bool { return slices.Contains(topics, x.Topic()) })
+}
+
+// partTopics has the topics of the quantities that measure the same as a part.
+var partTopics = map[PartKind][]string{
+	PartCPU: {cpuTime}, PartClients: {cpuTime}, PartSleep: {lockTopic}, PartRunQueue: {runQueueTopic}, PartNetwork: {roundTripTopic},
 }
 
 func (p *Part) isWait() bool { return p.Kind == PartDisk || p.Kind == PartSleep }

@@ -79,19 +79,34 @@ func (d *divider) onCPU(kind PartKind, processes ...string) Part {
 		work, _ := workOf(r)
 		return work
 	}))
-	for _, f := range optional.OrZero(d.Code).Functions {
-		functionNs := d.sign * float64(f.Delta) * 1e3 * workPerMessage
-		isWork := f.Purpose != cputime.Scheduling && f.Purpose != cputime.Sleeps
-		if f.isNewIn(processes) && isWork && functionNs > minFunctionShare*ns {
-			part.Function, part.Line, part.File, part.FunctionNs = f.Name, f.Line, f.File, functionNs*d.delayed
-			if ns == 0 { // the time of the whole process varies too much
-				ns = functionNs
-			}
-			break
+	f := d.mostChangedFunction(processes)
+	if functionNs := d.sign * float64(f.Delta) * 1e3 * workPerMessage; functionNs > minFunctionShare*ns {
+		part.Function, part.Line, part.File, part.FunctionNs = f.Name, f.Line, f.File, functionNs*d.delayed
+		if ns == 0 { // the time of the whole process varies too much
+			ns = functionNs
 		}
 	}
 	part.Ns = ns * d.delayed
 	return part
+}
+
+// mostChangedFunction returns the function of the processes whose work has changed most in the direction of the effect, or the zero
+// value. Its Delta covers all kinds of that work, such as allocating and copying.
+func (d *divider) mostChangedFunction(processes []string) (most Function) {
+	work := slices.DeleteFunc(slices.Clone(optional.OrZero(d.Code).Functions), func(f Function) bool {
+		return !f.isNewIn(processes) || f.Purpose == cputime.Scheduling || f.Purpose == cputime.Sleeps
+	})
+	for i, f := range work {
+		for _, other := range work[i+1:] {
+			if other.Name == f.Name {
+				f.Delta += other.Delta
+			}
+		}
+		if d.sign*float64(f.Delta) > d.sign*float64(most.Delta) {
+			most = f
+		}
+	}
+	return most
 }
 
 // clientStagesNs estimates the latency inside Felix's clients. The other stages of a client also grow if the server holds it back.

@@ -68,6 +68,10 @@ const (
 
 	mtu              = "MTU"
 	congestionWindow = "congestion window"
+
+	lockTopic      = "locks"
+	runQueueTopic  = "waits for a CPU"
+	roundTripTopic = "round trips and windows"
 )
 
 // Values of quantity.at that are not taken from a record.

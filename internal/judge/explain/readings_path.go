@@ -60,11 +60,10 @@ func (t *trialReader) readPacking(d *direction) {
 }
 
 func (t *trialReader) readRoundTrips(d *direction) {
-	const topic = "round trips and windows"
-	standing := quantity{topic: topic, kind: Standing, slower: onlySymptom}
+	standing := quantity{topic: roundTripTopic, kind: Standing, slower: onlySymptom}
 	t.add(t.percentOfTime(d.writeNs), quantity{
 		name:     writeTime,
-		topic:    topic,
+		topic:    roundTripTopic,
 		kind:     Waiting,
 		slower:   onlySymptom,
 		minDelta: 3,

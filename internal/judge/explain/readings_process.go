@@ -52,7 +52,7 @@ func (t *trialReader) readAllocations(p *runrecord.Process) {
 	t.add(t.bytesPerWork(optional.OrNaN(p.AllocBytes)), heap.named("allocated memory", 0))
 	t.add(t.timePerSecond(optional.OrNaN(p.GCPauseNs)), quantity{
 		name:     "pauses for garbage collection",
-		topic:    "garbage collection",
+		topic:    allocations,
 		kind:     Work,
 		slower:   ifHigher,
 		minDelta: 1,
@@ -65,14 +65,14 @@ func (t *trialReader) readScheduling(p *runrecord.Process) {
 	t.add(t.countPerWork(optional.OrNaN(p.InvoluntarySwitches)), switches.named("context switches because another program ran", 0.05))
 	t.add(inMicroseconds(optional.OrNaN(p.SchedLatencyP99Ns)), quantity{
 		name:     "p99 of the wait of a goroutine for a CPU",
-		topic:    "waits for a CPU",
+		topic:    runQueueTopic,
 		kind:     Waiting,
 		slower:   ifHigher,
 		minDelta: 20,
 	})
 	t.add(t.timePerSecond(optional.OrNaN(p.MutexWaitNs)), quantity{
 		name:     "waiting for locks",
-		topic:    "locks",
+		topic:    lockTopic,
 		kind:     Waiting,
 		slower:   ifHigher,
 		minDelta: 10,

@@ -45,6 +45,8 @@ type Trials struct {
 
 	// Judged holds the estimates that a gate's verdict has for the case. The explanation gives no second estimate of these.
 	Judged []verdict.MetricResult
+	// Headlined says that the verdict begins with a change in this case.
+	Headlined bool
 }
 
 // PairsOf returns the trials of one workload of an A/B session, which runs base and head in

@@ -146,9 +146,12 @@ func (in *explainInput) addVerdict(result Result) {
 	if !ok || in.base != in.experiment.Arms[0].Name {
 		return
 	}
-	for _, m := range slices.Concat(v.Metrics, v.Shown) {
+	for _, m := range v.Figures() {
 		c := in.caseNamed(m.Case)
 		c.Judged = append(c.Judged, m)
+	}
+	if m := v.ClearestChange(); m != nil && v.Outcome != verdict.Fail {
+		in.caseNamed(m.Case).Headlined = true
 	}
 	for _, m := range v.Metrics {
 		if m.Metric != m.Metric.Plain() { // the trials have no counters of their long slices

@@ -11,8 +11,9 @@ import (
 // because time is up, the outcome is Inconclusive, and Verdict.Rest says what it would take to go on. Faults overrule all that.
 func Gate(spec Spec, cases []pairing.PairedCase) Verdict { return decide(spec, cases, true) }
 
-// Next is Gate for a session that can go on, and may be asked after every pair. If more pairs could change the verdict, the
-// outcome is Continue, and Verdict.Wanted names the cases that should get the next ones. Any other verdict equals that of Gate.
+// Next is Gate for a session that can go on, and may be asked after every pair. If more pairs could change the verdict or
+// prove a gain, the outcome is Continue, and Verdict.Wanted names the cases that should get the next ones. Any other verdict
+// equals that of Gate.
 func Next(spec Spec, cases []pairing.PairedCase) Verdict { return decide(spec, cases, false) }
 
 func decide(spec Spec, cases []pairing.PairedCase, ended bool) Verdict {
@@ -27,12 +28,16 @@ func decide(spec Spec, cases []pairing.PairedCase, ended bool) Verdict {
 		j.Outcome, j.Rest = Continue, j.rest()
 		return j.Verdict
 	} else if !ended {
-		return Gate(spec, cases)
+		j = newJudge(&s, cases, true, 1)
+		faults = findFaults(&s, cases, j.Outcome)
 	}
 	j.finish()
 	j.addEvidence(&s, cases, faults)
 	j.LooksWorse = j.Outcome == Inconclusive && !s.ChoseInconclusive && !faults.BreakHead() && slices.ContainsFunc(j.Metrics, MetricResult.IsOpenAndWorse)
 	j.TooFewPairs = j.Outcome == Inconclusive && !faults.BreakHead() && j.lacksPairs()
+	if next := j.followGain(); next != nil && !ended {
+		j.Outcome, j.Wanted, j.Rest = Continue, next.Cases, next
+	}
 	return j.Verdict
 }
 

@@ -15,6 +15,8 @@ import (
 type MetricResult struct {
 	Case   string           `json:"cell"`
 	Metric runrecord.Metric `json:"metric"`
+	// Main says that the metric is what the case is about for a user of the server: its rate or its median latency.
+	Main bool `json:"main,omitempty"`
 
 	// Its finding says whether head is better or worse by any amount, and Outcome what the margins make of that.
 	compare.Cell `json:"-"`

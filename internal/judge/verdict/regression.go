@@ -252,9 +252,16 @@ func clearestFailedMetric(metrics []MetricResult) (r Regression, found bool) {
 	return Regression{Case: m.Case, Metric: m.Metric, Worse: math.Expm1(m.Harm()), WithoutFiles: m.WithoutFiles}, true
 }
 
-// ClearestChange returns the clearest of the judged metrics that have ChangedInSpeed, or nil.
-func (v *Verdict) ClearestChange() *MetricResult {
-	return clearest(v.Metrics, (*MetricResult).ChangedInSpeed)
+// ClearestChange returns the judged figure whose change in speed deserves an explanation most, or nil. That is the largest of the
+// main figures, which a headline names too, unless none has changed by LeastGain.
+func (v *Verdict) ClearestChange() (chosen *MetricResult) {
+	changed := slices.DeleteFunc(v.Figures(), func(r MetricResult) bool { return !r.IsJudged() || !r.ChangedInSpeed() })
+	for i := range changed {
+		if r := &changed[i]; r.Main && r.Size() >= math.Log1p(LeastGain) && (chosen == nil || r.Size() > chosen.Size()) {
+			chosen = r
+		}
+	}
+	return cmp.Or(chosen, clearest(changed, func(*MetricResult) bool { return true }))
 }
 
 // clearest returns the chosen metric whose change is largest relative to its noise, or nil.

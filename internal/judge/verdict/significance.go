@@ -20,6 +20,7 @@ type pairedValues struct {
 	caseName string
 	key      string // of the case
 	metric   runrecord.Metric
+	main     bool // see MetricResult.Main
 }
 
 // valuesOf reads a metric from the valid pairs of a case.
@@ -32,7 +33,7 @@ func valuesOf(e *examinedCase, m runrecord.Metric) pairedValues {
 	if e.leavesFilesOut(m) {
 		figure = runrecord.PeakDataBytes
 	}
-	return pairedValues{read(e.validPairs, figure), e.paired.Name, e.paired.Case.Key, m}
+	return pairedValues{read(e.validPairs, figure), e.paired.Name, e.paired.Case.Key, m, m == e.mainMetric()}
 }
 
 // isJudgeable reports whether enough valid pairs of a case have the metric. If not, it adds a flaw to the case, or only a note if
@@ -222,7 +223,7 @@ func (j *judge) levelOf(raw float64, corrected Number) float64 {
 // untestedResult returns a result with the medians and the ratio, but without an interval, margins or p-values.
 func (pv *pairedValues) untestedResult() MetricResult {
 	r := MetricResult{
-		Case: pv.caseName, Metric: pv.metric, SD: Number(stat.StandardDeviation(pv.Changes())),
+		Case: pv.caseName, Metric: pv.metric, Main: pv.main, SD: Number(stat.StandardDeviation(pv.Changes())),
 		MDE: unknown, PWorse: unknown, PWorseRaw: unknown, PBetter: unknown, PLess: unknown, sample: pv.Sample(compare.Pairs),
 	}
 	r.Cell = r.sample.Estimate()

@@ -37,6 +37,8 @@ type Verdict struct {
 	// TooFewPairs says that CI should refuse an inconclusive gate, because a proved case has too few valid pairs to look worse. It is
 	// false if Faults.BreakHead.
 	TooFewPairs bool `json:"too_few_pairs,omitempty"`
+	// UnprovedGain is the main figure that looks better in a pass, although its interval does not show that. It is nil if there is none.
+	UnprovedGain *MetricResult `json:"unproved_gain,omitempty"`
 	// Accepted is that of the Spec.
 	Accepted string `json:"accepted,omitempty"`
 

@@ -34,7 +34,7 @@ func (m Metric) Plain() Metric {
 func sustainedInfo(m Metric) *MetricInfo {
 	plain := m.Plain().Info()
 	info := *plain
-	info.Metric, info.Label, info.PlainName = m, "sustained", "rate without rests"
+	info.Metric, info.Label, info.PlainName = m, "sustained", "sustained rate"
 	info.Value = func(r *Record) float64 {
 		if r.Slices != nil && r.Slices.LongRateShare > 0 {
 			return plain.Value(r) * r.Slices.LongRateShare

@@ -41,6 +41,9 @@ type Fact struct {
 	Label, Text string // an empty label continues the fact before
 	Command     bool   // Text is for a shell, and stays so when it is wrapped
 	Minor       bool   // a full screen may leave it out
+
+	// OnScreen, unless it is nil, replaces Text in a text that is not verbose. "" leaves the fact out there.
+	OnScreen *string
 }
 
 // Table has a cell for each row and column. Text names a run of rows with the same first cell only once.

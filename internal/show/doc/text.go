@@ -102,7 +102,7 @@ func (d Document) lines(verbose bool) (lines []string) {
 				own = append(own, wrap("  - ", item)...)
 			}
 		case Facts:
-			own = b.lines()
+			own = b.lines(verbose)
 		case Table:
 			own, before, after = b.lines(verbose), true, true
 		case Figure:
@@ -125,8 +125,13 @@ func (d Document) lines(verbose bool) (lines []string) {
 	return lines
 }
 
-func (facts Facts) lines() (lines []string) {
+func (facts Facts) lines(verbose bool) (lines []string) {
 	for _, f := range facts {
+		if f.OnScreen != nil && !verbose {
+			if f.Text = *f.OnScreen; f.Text == "" {
+				continue
+			}
+		}
 		label := fmt.Sprintf("%-10s ", markup.Clean(f.Label))
 		if !f.Command {
 			lines = append(lines, wrap(label, f.Text)...)

@@ -98,6 +98,17 @@ func causeParagraph(c *explain.Case) Paragraph {
 	return Paragraph{causeLabel, []string{CauseSentence(c)}}
 }
 
+const lastResort = "compare the trials of both sides in the report, or find the commit with matrix bisect"
+
+// NoCause says why the explanation of a change that a gate has found names no cause, and how to get one.
+func NoCause(x *explain.Explanation) []Paragraph {
+	if len(x.Cases) == 0 {
+		return []Paragraph{{causeLabel, []string{"none was looked for: no case has valid trials on both sides"}}, {adviceLabel, []string{lastResort}}}
+	}
+	why := fmt.Sprintf("none was looked for: %s show no change clearly enough to divide it", phrase.Count(x.Cases[0].BaseTrials, "pair"))
+	return []Paragraph{{causeLabel, []string{why}}, {adviceLabel, []string{"run one load again with --case NAME --within 1% --explain"}}}
+}
+
 // nextParagraphs has a command, advice, or both if the command takes the profiles that are missing.
 func nextParagraphs(x *explain.Explanation, c *explain.Case) []Paragraph {
 	step := NextStep(c)
@@ -105,6 +116,8 @@ func nextParagraphs(x *explain.Explanation, c *explain.Case) []Paragraph {
 	switch {
 	case NextStepIsCommand(c):
 		return []Paragraph{{nextLabel, []string{step}}}
+	case step == "" && len(commands.Lines) == 0 && c.Certain():
+		return []Paragraph{{adviceLabel, []string{lastResort}}}
 	case c.Code == nil || step == "":
 		return []Paragraph{advice, commands}
 	}

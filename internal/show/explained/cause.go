@@ -106,7 +106,7 @@ func deed(c *explain.Case, p *explain.Part) string {
 	case p.Kind == explain.PartRunQueue:
 		return "the server waits" + less + " for a CPU"
 	case p.Kind == explain.PartClients:
-		return "our clients take " + more + " time" + place(p)
+		return "the clients take " + more + " time" + place(p)
 	}
 	text := "the network takes " + more + " time"
 	if b := c.NetworkLimit(); b != nil {
@@ -227,7 +227,7 @@ func peekAtCause(c *explain.Case) string {
 func NextStepIsCommand(c *explain.Case) bool { return peekAtCause(c) != "" }
 
 // NextStep returns what to do about the cause: a command if the function is known, and otherwise advice. It returns "" if
-// nothing has changed, or if the next step is to take profiles.
+// nothing has changed, or if the next step is to take profiles or to read them.
 func NextStep(c *explain.Case) string {
 	effect, cause, limit := c.LeadingEffect(), c.Cause(), c.NewLimit()
 	switch {
@@ -253,6 +253,9 @@ func NextStep(c *explain.Case) string {
 		return waitProfileHint
 	case cause == nil:
 		return "look for a new timer, a later flush or a smaller window, which delay messages while the server is idle"
+	}
+	if c.ServerUnprofiled == "" && mostChangedFunction(c) != nil {
+		return "" // nextCommands shows its callers
 	}
 	return cmp.Or(c.ServerUnprofiled, "look at the flame graph in the report, because no single function stands out")
 }

@@ -8,6 +8,7 @@ import (
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/explain"
 	"felix/internal/judge/unvaried"
+	"felix/internal/plan/casekey"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
 )
@@ -137,12 +138,15 @@ func summaryParagraphs(x *explain.Explanation) []Paragraph {
 
 // comparedSentences names the two sides and the workload, and warns of unequal delivery guarantees.
 func comparedSentences(c *explain.Case) []string {
-	compared := fmt.Sprintf("%s with %s: %s, %s", c.Head, c.Base, c.Name, trialsText(c))
+	compared := fmt.Sprintf("%s with %s: %s, %s", c.Head, c.Base, casekey.ParseKey(c.Name).Except(keptAwake), trialsText(c))
 	if c.Unequal != "" {
 		return []string{compared + runrecord.UnequalSuffix, c.Unequal}
 	}
 	return []string{compared}
 }
+
+// keptAwake reports whether a term says that the CPUs do not idle, which is usual and means nothing to most readers.
+func keptAwake(t casekey.Term) bool { return t.Factor == "awake" && t.Level == "on" }
 
 func trialsText(c *explain.Case) string {
 	if c.Paired {

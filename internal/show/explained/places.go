@@ -182,14 +182,18 @@ func nextCommands(x *explain.Explanation, c *explain.Case) []string {
 	if step := peekAtCause(c); step != "" {
 		return []string{step}
 	}
-	if len(c.Code.Functions) == 0 || c.WaitsMost() {
-		return nil
+	if f := mostChangedFunction(c); f != nil && !c.WaitsMost() {
+		return []string{peekCommand("", f.Name, f.File)}
 	}
-	largest := &c.Code.Functions[0]
-	if largest.Name == "" || largest.File == "" {
-		return nil
+	return nil
+}
+
+// mostChangedFunction returns the first function of the paragraph "code" that has a name, or nil. c must have profiles.
+func mostChangedFunction(c *explain.Case) *explain.Function {
+	if i := slices.IndexFunc(c.Code.Functions, func(f explain.Function) bool { return cputime.Named(f.Name) && f.File != "" }); i >= 0 {
+		return &c.Code.Functions[i]
 	}
-	return []string{peekCommand("", largest.Name, largest.File)}
+	return nil
 }
 
 // peekCommand returns the command that shows the callers of a function in a profile.

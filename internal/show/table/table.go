@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -54,7 +55,11 @@ func (t Table) writeCases(p *display.Document) {
 
 	differing := bycase.Names(t.Names).Unvaried(t.Cases)
 	figures := effect.Of(t.Cases, t.Names)
-	for _, line := range EffectsHeadlines(figures) {
+	headlines := EffectsHeadlines(figures)
+	if len(headlines) == 0 {
+		headlines = rangesOf(t.Cases)
+	}
+	for _, line := range headlines {
 		p.Paragraph("", line)
 	}
 	t.writeConclusion(p, caveats, differing)
@@ -72,6 +77,29 @@ func (t Table) writeCases(p *display.Document) {
 	p.Blank()
 	t.writeShared(p, shared)
 	t.writeLegend(p, ceilings != nil)
+}
+
+// rangesOf gives the result of cases in which no factor stands out, in one sentence for each main figure.
+func rangesOf(cases []bycase.MeasuredCase) (sentences []string) {
+	measured := slices.DeleteFunc(slices.Clone(cases), func(c bycase.MeasuredCase) bool { return c.Main.N == 0 })
+	for len(measured) > 0 {
+		m := measured[0].Main.Metric
+		alike := slices.DeleteFunc(slices.Clone(measured), func(c bycase.MeasuredCase) bool { return c.Main.Metric != m })
+		measured = slices.DeleteFunc(measured, func(c bycase.MeasuredCase) bool { return c.Main.Metric == m })
+		slices.SortFunc(alike, func(a, b bycase.MeasuredCase) int { return cmp.Compare(a.Main.Median, b.Main.Median) })
+		name := m.Info().PlainName
+		if slices.ContainsFunc(alike, func(c bycase.MeasuredCase) bool { return c.Case.Overload }) {
+			name += " under overload"
+		}
+		value := func(c bycase.MeasuredCase) string { return c.Main.Marked(c.Main.Unit().Text(c.Main.Median)) }
+		low, high := alike[0], alike[len(alike)-1]
+		text := fmt.Sprintf("the %s is %s, n=%d", name, low.Main, low.Main.N)
+		if len(alike) > 1 {
+			text = fmt.Sprintf("the %s is %s in %d cases", name, strings.Join(phrase.Distinct([]string{value(low), value(high)}), " to "), len(alike))
+		}
+		sentences = append(sentences, low.Provisos.Plus(high.Provisos).After(text))
+	}
+	return sentences
 }
 
 // bullet begins a line of the conclusion.

@@ -364,7 +364,7 @@ func TestProvisosStandInTheFirstLineAndTheRow(t *testing.T) {
 		t.Fatal(err)
 	}
 	first, rest, _ := strings.Cut(b.String(), "\n")
-	if !strings.HasSuffix(first, "10.0 % dropped") || !strings.Contains(strings.Join(strings.Fields(rest), " "), " 10.0 % dropped") {
+	if !strings.HasSuffix(first, "(10.0 % dropped)") || !strings.Contains(strings.Join(strings.Fields(rest), " "), " 10.0 % dropped") {
 		t.Errorf("the drops are hidden:\n%s", &b)
 	}
 }

@@ -175,26 +175,25 @@ func restFacts(rest *verdict.Rest, pairs int, resumeCommand string) (facts doc.F
 	return facts
 }
 
-// waiverFacts writes waivers for a gate file, in the style of YAML that stays valid when its line is wrapped. If they are many, they
-// are a detail.
-func (s *summary) waiverFacts() (brief, detail doc.Facts) {
-	const label, mostInBrief = "to accept", 3
+// waiverFacts says how to accept a failure. The waivers are for a gate file, in the style of YAML that stays valid when its line is
+// wrapped.
+func (s *summary) waiverFacts() doc.Facts {
 	t, ok := gate.BaseAndHead(s.Result)
 	if !ok || len(t.Proposed) == 0 {
-		return nil, nil
+		return nil
 	}
 	entries := phrase.Each(t.Proposed, func(w verdict.Waiver) string {
 		return fmt.Sprintf("{metric: %s, at: %q, ceiling: %.0f%%, reason: %s, expiry: %s}",
 			w.Metric.Label(), w.At, 100*w.Ceiling, w.Reason, w.Expiry.Format(time.DateOnly))
 	})
-	brief = doc.Facts{{Label: label, Text: "waivers: [" + strings.Join(entries, ", ") + "]"}}
-	if len(entries) > mostInBrief {
-		brief, detail = doc.Facts{{Label: label, Text: fmt.Sprintf("-v has %d waivers", len(entries))}}, brief
-	}
+	facts := doc.Facts{{
+		Label: "to accept", Text: "waivers: [" + strings.Join(entries, ", ") + "]",
+		OnScreen: new("run matrix ab with --accept REASON; -v has the waivers for a gate file"),
+	}}
 	if n := openLoads(t.Verdict); n > 0 {
-		brief = append(brief, doc.Fact{Text: fmt.Sprintf("# may not be enough: %s still open", phrase.Plural(n, "load is", "loads are"))})
+		facts = append(facts, doc.Fact{Text: fmt.Sprintf("# may not be enough: %s still open", phrase.Plural(n, "load is", "loads are")), OnScreen: new("")})
 	}
-	return brief, detail
+	return facts
 }
 
 // openLoads counts the loads in which the gate has stopped before it had decided every figure.

@@ -8,7 +8,6 @@ import (
 	"felix/internal/judge/verdict"
 	"felix/internal/show/display"
 	"felix/internal/show/doc"
-	"felix/internal/small/phrase"
 )
 
 const (
@@ -21,7 +20,7 @@ const ChartTitle = "Chart"
 
 // chart draws how much worse head is than base:
 //
-//	             ← head is better    │     head is worse →
+//	             ← favours head      │      favours base →
 //	batches of 4 KiB
 //	  delivered                      │   ┊          ──●──   20.0 % lower
 //	             ┊ the gate fails if head is significantly worse than this
@@ -41,7 +40,7 @@ func (s *summary) chart(figures []figure) doc.Figure {
 	}
 	line := func(label, text string) string { return fmt.Sprintf("  %-*s  %s", labelWidth, label, text) }
 	base, head := s.sides.Words()
-	left, right := head+" is better", phrase.Either(s.sides.Named(), base+" is better", head+" is worse")
+	left, right := "favours "+head, "favours "+base
 	if max(len(left), len(right)) > axisWidth/2-len("< ") {
 		left, right = "better", "worse" // the headline says of whom
 	}

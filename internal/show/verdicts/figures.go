@@ -64,6 +64,8 @@ func (s *summary) figures() (all []figure) {
 func (s *summary) urgencyOf(f figure) urgency {
 	differs, gateFailed := f.HasInterval() && f.Finding().Differs(), s.outcome == verdict.Fail && !s.systemsDiffer
 	switch {
+	case repeatsRate(f):
+		return minor
 	case s.systemsDiffer && f.main: // so that a full screen favours neither system
 		return asked
 	case !f.IsJudged() && !gateFailed && len(s.parts) == 1 && (differs || isWorthMorePairs(f)):
@@ -72,8 +74,10 @@ func (s *summary) urgencyOf(f figure) urgency {
 		return minor
 	case f.Outcome == verdict.Fail && !s.systemsDiffer && !f.part.secondary:
 		return failed
-	case differs || f.ExceedsMargin():
+	case differs || f.ExceedsMargin() || f.Main && costFailsIn(f):
 		return changed
+	case f.part.UnprovedGain != nil && f.Main && f.part.UnprovedGain.Case == f.Case:
+		return open
 	case gateFailed && f.main && (len(s.names) == 1 || len(s.parts) > 1):
 		return ordinary
 	case gateFailed:
@@ -86,6 +90,40 @@ func (s *summary) urgencyOf(f figure) urgency {
 		return ordinary
 	}
 	return minor
+}
+
+// mainOf returns the rate or the median latency of the load of f, or nil.
+func mainOf(f figure) *verdict.MetricResult {
+	all := f.part.Figures()
+	if i := slices.IndexFunc(all, func(m verdict.MetricResult) bool { return m.Case == f.Case && m.Main && m.Pairs > 0 }); i >= 0 {
+		return &all[i]
+	}
+	return nil
+}
+
+// repeatsRate reports whether f is a second rate of a load, and decides nothing that its main rate does not.
+func repeatsRate(f figure) bool {
+	if f.Main || f.Metric.Info().Kind != runrecord.RateMetric {
+		return false
+	}
+	main := mainOf(f)
+	if main == nil || main.Metric.Info().Kind != runrecord.RateMetric || !main.IsJudged() {
+		return false
+	}
+	decides := f.IsJudged() && f.Outcome != verdict.Pass && f.Outcome != main.Outcome && main.Outcome != verdict.Fail
+	return !decides && !f.Waived
+}
+
+// isCost reports whether a metric is one that a user of the server does not feel by itself.
+func isCost(m runrecord.Metric) bool {
+	return m.Info().Kind == runrecord.CostMetric || m.Info().Kind == runrecord.MemoryMetric
+}
+
+// costFailsIn reports whether a cost has failed in the load of f.
+func costFailsIn(f figure) bool {
+	return slices.ContainsFunc(f.part.Metrics, func(m verdict.MetricResult) bool {
+		return m.Case == f.Case && m.Outcome == verdict.Fail && isCost(m.Metric) && !f.part.secondary
+	})
 }
 
 // isWorthMorePairs reports whether an unclear figure has changed much, and only the correction for the other figures keeps it from
@@ -163,6 +201,8 @@ func (s *summary) resultText(f figure) string {
 		return worse + "undecided"
 	case finding == contrast.Better:
 		return "better"
+	case f.Main && f.part.UnprovedGain != nil && f.part.UnprovedGain.Case == f.Case:
+		return "looks better"
 	case !f.IsJudged():
 		return worse + "not judged"
 	case f.Waived && f.part.Accepted != "":
@@ -174,7 +214,7 @@ func (s *summary) resultText(f figure) string {
 	case f.Guard:
 		return worse + "not doubled"
 	case finding == contrast.Worse:
-		return "worse, allowed"
+		return "worse, within margin"
 	case f.IsNarrow():
 		return f.FindingText()
 	}

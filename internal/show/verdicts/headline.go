@@ -39,12 +39,14 @@ func (s *summary) headline(figures []figure) (h doc.Headline, told string) {
 		word, tone = "", doc.Plain
 		answer = cmp.Or(s.changesText(figures), "no significant difference") + s.unjudgedCosts()
 	case s.outcome == verdict.Fail:
-		answer = s.sentence(figures[0])
-		if more := len(slices.DeleteFunc(slices.Clone(figures), func(f figure) bool { return !isFailed(f) })) - 1; more > 0 {
+		failures := slices.DeleteFunc(slices.Clone(figures), func(f figure) bool { return !isFailed(f) || f.urgency == minor })
+		felt := slices.IndexFunc(failures, func(f figure) bool { return !isCost(f.Metric) })
+		answer = s.sentence(failures[max(0, felt)])
+		if more := len(failures) - 1; more > 0 {
 			answer += "; " + phrase.Plural(more, "more figure fails", "more figures fail")
 		}
 	case s.outcome == verdict.Pass:
-		answer = cmp.Or(s.changesText(figures), boundText(figures), s.firstReason(verdict.CodePassed))
+		answer = cmp.Or(s.withUnprovedGain(s.changesText(figures)), boundText(figures), s.firstReason(verdict.CodePassed))
 	case s.outcome == verdict.CannotJudge:
 		answer = s.firstReason(verdict.CodeUnusable, verdict.CodeDropped, verdict.CodeNotJudged)
 		told = answer
@@ -67,13 +69,16 @@ func (s *summary) firstReason(codes ...verdict.Code) string {
 	return s.words().Of(s.reasons[max(i, 0)])
 }
 
-// sentence words a change, as "the median latency is 35.4 % higher with 200 streams".
+// sentence words a change, as "the median latency is 35.4 % higher with 200 streams". A cost comes with the speed of its load.
 func (s *summary) sentence(f figure) string {
 	text := fmt.Sprintf("the %s is %s", f.Metric.Info().PlainName, f.Words())
 	if f.IsSoak() {
 		text = s.words().Of(f.SoakReason())
 	} else {
 		text += s.with(f.Case)
+		if main := mainOf(f); isCost(f.Metric) && main != nil && !isCost(main.Metric) {
+			text += fmt.Sprintf(", where the %s %s %s", main.Metric.Info().PlainName, phrase.Either(main.Finding().Differs(), "is", "looks"), main.Words())
+		}
 	}
 	if arms := f.part.arms; arms.Named() {
 		return arms.Head + " against " + arms.Base + ": " + text
@@ -90,7 +95,7 @@ func (s *summary) with(caseName string) string {
 // judged. It is "" if nothing has changed. If the user has asked for the size of one change, it is that with its interval.
 func (s *summary) changesText(figures []figure) string {
 	rank := func(f figure) int {
-		return slices.Index([]bool{f.urgency == asked || f.main, f.IsJudged(), true}, true)
+		return slices.Index([]bool{f.urgency == asked || f.Main && f.IsJudged(), f.main, f.IsJudged(), true}, true)
 	}
 	sorted := slices.SortedStableFunc(slices.Values(figures), func(a, b figure) int {
 		return cmp.Or(rank(a)-rank(b), cmp.Compare(b.Size(), a.Size()))
@@ -101,7 +106,7 @@ func (s *summary) changesText(figures []figure) string {
 	for _, f := range sorted {
 		direction := f.Finding()
 		switch {
-		case !f.HasInterval() || f.IsSoak() || f.part.secondary:
+		case !f.HasInterval() || f.IsSoak() || f.part.secondary || f.urgency == minor && repeatsRate(f):
 			continue
 		case len(texts) == 0 && f.urgency == asked && s.within != nil && len(s.within.Cases) == 1:
 			return fmt.Sprintf("the %s is %s", f.Metric.Info().PlainName, f.Change)
@@ -119,6 +124,27 @@ func (s *summary) changesText(figures []figure) string {
 		text += phrase.Either(first.Waived, ", which a waiver allows", ", which the gate allows")
 	}
 	return text
+}
+
+// withUnprovedGain adds a gain that is not proved, and the way to settle it, to the words on the changes. Only a proved gain precedes it.
+func (s *summary) withUnprovedGain(changes string) string {
+	if len(s.parts) != 1 || s.parts[0].UnprovedGain == nil || s.within != nil {
+		return changes
+	}
+	m := s.parts[0].UnprovedGain
+	const thirds = 3 // an interval of a third of the change keeps well clear of 0
+	flags := []string{"--within", fmt.Sprintf("%.0f%%", min(10, max(1, 100*m.Size()/thirds)))}
+	if len(s.names) > 1 {
+		flags = append([]string{"--case", s.names.Of(m.Case)}, flags...)
+	}
+	text := fmt.Sprintf("the %s looks %s%s, which %s would settle", m.Metric.Info().PlainName, m.Words(), s.with(m.Case), phrase.Shell(flags...))
+	switch {
+	case changes == "":
+		return text
+	case slices.ContainsFunc(s.parts[0].Figures(), func(m verdict.MetricResult) bool { return m.Main && m.Finding() == contrast.Better }):
+		return changes + "; " + text
+	}
+	return text + "; " + changes
 }
 
 // boundText says how much worse the proved figures of a pass can be. It is "" if there are none.

@@ -14,7 +14,9 @@ import (
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/doc"
 	"felix/internal/show/verdicts"
+	"felix/internal/small/phrase"
 	"felix/internal/testkit/displaytest"
 )
 
@@ -111,7 +113,7 @@ func TestTwoServersAreNamed(t *testing.T) {
 			t.Errorf("(-want +got):\n%s", diff)
 		}
 		text := displaytest.At(t, 80, func() string { return d.Text(true) })
-		if ofVersions.MatchString(text+d.Markdown()) || !strings.Contains(text, "← redis is better") || !strings.Contains(text, "nats -> redis") {
+		if ofVersions.MatchString(text+d.Markdown()) || !strings.Contains(text, "← favours redis") || !strings.Contains(text, "nats -> redis") {
 			t.Errorf("want the names, and no word about versions:\n%s", text)
 		}
 	}
@@ -176,9 +178,64 @@ func TestWaiversMayNotBeEnough(t *testing.T) {
 		v := &verdict.Verdict{Outcome: verdict.Fail, Metrics: results{
 			metric(lone, runrecord.P50, 1e5, 2, verdict.Fail), metric(streams, runrecord.DeliveredBytesPerSec, 1e8, 1, other),
 		}}
-		text := verdicts.Of(gate.TwoArms{Verdict: v, Proposed: []verdict.Waiver{{Metric: runrecord.P50, Ceiling: 1.1}}}).Text(false)
+		text := verdicts.Of(gate.TwoArms{Verdict: v, Proposed: []verdict.Waiver{{Metric: runrecord.P50, Ceiling: 1.1}}}).Text(true)
 		if got := strings.Contains(text, "# may not be enough: 1 load is still open"); got != want || !strings.Contains(text, "to accept  waivers: [") {
 			t.Errorf("the other load is %s:\n%s", other, text)
 		}
+	}
+}
+
+func TestScreenTellsWhatAUserFeels(t *testing.T) {
+	const pass, fail = verdict.Pass, verdict.Fail
+	rate := func(load string, ratio float64, o verdict.Outcome) verdict.MetricResult {
+		m := metric(load, runrecord.DeliveredBytesPerSec, 1e8, ratio, o)
+		m.Main = true
+		return m
+	}
+	sustained := func(ratio float64, o verdict.Outcome) verdict.MetricResult {
+		return metric(streams, runrecord.SustainedBytesPerSec, 1e8, ratio, o)
+	}
+	allocated := metric(streams, runrecord.AllocBytesPerDelivery, 100, 3, fail)
+	unproved := rate(streams, 1.167, pass)
+	unproved.Significant = false
+	for _, tt := range []struct {
+		v        verdict.Verdict
+		headline string
+		figures  []string // of the table
+	}{
+		{verdict.Verdict{Outcome: fail, Metrics: results{changed(rate(streams, 0.943, pass)), allocated}},
+			"FAIL: the allocation per delivery is 200 % higher, where the delivered rate is 5.7 % lower", []string{"allocated", "delivered"}},
+		{verdict.Verdict{Outcome: fail, Metrics: results{allocated, rate(streams, 0.7, fail), sustained(0.7, fail)}},
+			"FAIL: the delivered rate is 30.0 % lower; 1 more figure fails", []string{"allocated", "delivered"}},
+		{verdict.Verdict{Outcome: fail, Metrics: results{rate(streams, 1, pass), sustained(0.7, fail)}},
+			"FAIL: the sustained rate is 30.0 % lower", []string{"sustained", "delivered"}},
+		{verdict.Verdict{Outcome: pass, Metrics: results{changed(rate(streams, 1.2, pass)), changed(sustained(1.3, pass))}},
+			"PASS: the delivered rate is 20.0 % higher", []string{"delivered"}},
+		{verdict.Verdict{Outcome: pass, Metrics: results{unproved}, UnprovedGain: &unproved},
+			"PASS: the delivered rate looks 16.7 % higher, which --within 5% would settle", []string{"delivered"}},
+		{verdict.Verdict{Outcome: pass, Metrics: results{changed(rate(lone, 1.06, pass))},
+			Scouts: []verdict.Scout{{Case: streams, State: verdict.ScoutClear, Metrics: results{sampled(changed(rate(streams, 1.4, pass)))}}}},
+			"PASS: the delivered rate is 40.0 % higher with 200 streams", []string{"delivered", "delivered"}},
+	} {
+		d := verdicts.Of(gate.TwoArms{Verdict: &tt.v})
+		var figures []string
+		for _, b := range d {
+			if table, ok := b.(doc.Table); ok {
+				figures = phrase.Each(table.Rows, func(row []string) string { return row[1] })
+			}
+		}
+		if diff := cmp.Diff(append([]string{tt.headline}, tt.figures...), append([]string{d.Headline().Text}, figures...)); diff != "" {
+			t.Errorf("(-want +got):\n%s", diff)
+		}
+	}
+}
+
+func TestWaiversStayOffTheScreen(t *testing.T) {
+	v := &verdict.Verdict{Outcome: verdict.Fail, Metrics: results{metric(lone, runrecord.P50, 1e5, 2, verdict.Fail)}}
+	d := verdicts.Of(gate.TwoArms{Verdict: v, Proposed: []verdict.Waiver{{Metric: runrecord.P50, Ceiling: 1.1}}})
+	has := func(text string) [2]bool { return [2]bool{strings.Contains(text, "--accept"), strings.Contains(text, "ceiling")} }
+	got := [][2]bool{has(d.Text(false)), has(d.Text(true)), has(verdicts.Comment(d).Markdown())}
+	if diff := cmp.Diff([][2]bool{{true, false}, {false, true}, {false, true}}, got); diff != "" {
+		t.Errorf("the flag and the waivers on a screen, with -v and in a comment (-want +got):\n%s", diff)
 	}
 }

@@ -277,7 +277,7 @@ func TestRowsPrintTheBoundThatDecided(t *testing.T) {
 		{pairtest.Shifted(6, -math.Ln2, pairtest.LatencyCase), "p50", "below", "better", -50, -4.8},
 	} {
 		v := verdict.Gate(verdict.Spec{}, tt.g.Cases)
-		text := verdicts.Of(gate.TwoArms{Verdict: &v}).Text(false)
+		text := verdicts.Of(gate.TwoArms{Verdict: &v}).Text(true)
 		interval := map[string]string{"above": `\[(\S+), \S+\]`, "below": `\[\S+, (\S+)\]`}[tt.side]
 		row := regexp.MustCompile(tt.metric + ` .* ` + interval + ` +\d+ +` + tt.result).FindStringSubmatch(text)
 		if row == nil {

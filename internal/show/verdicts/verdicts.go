@@ -36,6 +36,9 @@ func Cause(result gate.Result, x *explain.Explanation) doc.Document {
 	s := summaryOf(result)
 	s.explanation = x
 	cause, evidence := s.causeFacts()
+	if len(cause) == 0 {
+		cause = explained.Facts(explained.NoCause(x))
+	}
 	return doc.Document{cause, doc.Details{Title: "Why", Blocks: doc.Document{evidence}}}
 }
 
@@ -153,7 +156,6 @@ func (s *summary) document() doc.Document {
 		caveats = append(caveats[:mostCaveats:mostCaveats], fmt.Sprintf("and %d more, which -v has", len(further)))
 	}
 	cause, evidence := s.causeFacts()
-	waivers, manyWaivers := s.waiverFacts()
 	var chart doc.Block = doc.Details{Title: ChartTitle, Blocks: doc.Document{s.chart(brief)}}
 	if s.systemsDiffer {
 		if chart = s.chart(brief); len(brief) == mostRows {
@@ -163,8 +165,8 @@ func (s *summary) document() doc.Document {
 	return slices.Concat(
 		doc.Document{headline, cause, doc.List(caveats), s.table(brief), s.footnote(len(figures) > len(brief))},
 		s.more,
-		doc.Document{slices.Concat(s.keptLimits(), s.next, waivers), chart, doc.Details{Title: "Why", Blocks: doc.Document{evidence}}},
-		doc.Document{doc.Details{Title: "Further remarks", Blocks: doc.Document{doc.List(further), manyWaivers}}},
+		doc.Document{slices.Concat(s.keptLimits(), s.next, s.waiverFacts()), chart, doc.Details{Title: "Why", Blocks: doc.Document{evidence}}},
+		doc.Document{doc.Details{Title: "Further remarks", Blocks: doc.Document{doc.List(further)}}},
 		s.details, s.methodDetails(figures, len(figures) > len(brief)))
 }
 

@@ -99,7 +99,7 @@ var probeFlags = []string{
 
 // header returns the lines that precede the first trial's result.
 func (x *comparison) header() string {
-	const format = "pairs       %d, each trial in a fresh process, in balanced random order; pair 0 is discarded\n"
+	const format = "pairs       %d, each trial in a fresh process, in balanced random order; a warm-up pair is discarded\n"
 	return keyLine("case", x.plan.Case.Key()) + keyLine("against", x.probe.Key()) + fmt.Sprintf(format, x.options.Pairs)
 }
 

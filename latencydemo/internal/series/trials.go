@@ -187,6 +187,9 @@ func (x *trials) number(t session.Trial) int {
 func (x *trials) label(t session.Trial) string {
 	if isInPair(t) {
 		name := fmt.Sprintf("pair %d %s", x.number(t), t.Arm.Name)
+		if t.Pair == experiment.WarmUpPair {
+			name = "warm-up " + t.Arm.Name
+		}
 		return fmt.Sprintf("%-17s", name)
 	}
 	return fmt.Sprintf("trial %-5d", x.number(t))

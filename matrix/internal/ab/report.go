@@ -28,11 +28,7 @@ func (g *gated) report() (int, error) {
 	}
 	why := g.causeOf(v)
 	if why != nil {
-		if cause := verdicts.Cause(v, why).Text(g.opts.Verbose); cause != "" {
-			fmt.Fprint(g.x.Stdout, "\n"+cause)
-		} else {
-			g.x.Log("no cause was found")
-		}
+		fmt.Fprint(g.x.Stdout, "\n"+verdicts.Cause(v, why).Text(g.opts.Verbose))
 	}
 	if err := g.opts.appendMarkdown(verdicts.Explained(v, why, g.caveats()...)); err != nil {
 		return 0, err

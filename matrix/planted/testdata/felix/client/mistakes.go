@@ -5,6 +5,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 )
 
 var keepsFrames = os.Getenv("PLANTED_MISTAKE") == "client-keeps"
@@ -14,7 +15,17 @@ var (
 	frameStarts   [][]byte
 )
 
+var (
+	copiesFrames = os.Getenv("PLANTED_MISTAKE") == "client-copies"
+	lastCopy     atomic.Pointer[[]byte]
+)
+
+func copyFrame(frame []byte) { lastCopy.Store(new(slices.Clone(frame))) }
+
 func mistakeInFrame(frame []byte) {
+	if copiesFrames {
+		copyFrame(frame)
+	}
 	if keepsFrames {
 		frameStartsMu.Lock()
 		defer frameStartsMu.Unlock()

@@ -30,6 +30,10 @@ var gains = []gain{
 	{"max-buffer", `mistakeInLargeFrame`},
 	// The client copies each frame before it queues it.
 	{"client-copies", `copyFrame`},
+	// The client computes a digest of each frame.
+	{"client-signs", `signFrame`},
+	// The broker decodes the beginning of each payload as text.
+	{"validate", `validateText`},
 }
 
 var (

@@ -233,7 +233,9 @@ func TestScreenTellsWhatAUserFeels(t *testing.T) {
 func TestWaiversStayOffTheScreen(t *testing.T) {
 	v := &verdict.Verdict{Outcome: verdict.Fail, Metrics: results{metric(lone, runrecord.P50, 1e5, 2, verdict.Fail)}}
 	d := verdicts.Of(gate.TwoArms{Verdict: v, Proposed: []verdict.Waiver{{Metric: runrecord.P50, Ceiling: 1.1}}})
-	has := func(text string) [2]bool { return [2]bool{strings.Contains(text, "--accept"), strings.Contains(text, "ceiling")} }
+	has := func(text string) [2]bool {
+		return [2]bool{strings.Contains(text, "--accept"), strings.Contains(text, "ceiling")}
+	}
 	got := [][2]bool{has(d.Text(false)), has(d.Text(true)), has(verdicts.Comment(d).Markdown())}
 	if diff := cmp.Diff([][2]bool{{true, false}, {false, true}, {false, true}}, got); diff != "" {
 		t.Errorf("the flag and the waivers on a screen, with -v and in a comment (-want +got):\n%s", diff)

@@ -60,8 +60,19 @@ func (s *stream) mistakeInPublish(b *batch) {
 				gauge.Store(uint64(crc32.Checksum(payload, bytewiseCRC)))
 			}
 		}
+	case "validate":
+		validateText(b)
 	case "pause":
 		pauseEvery(time.Second, 25*time.Millisecond)
+	}
+}
+
+// validateText counts the characters of the first 512 bytes of each payload, as a check for text would.
+func validateText(b *batch) {
+	for _, item := range b.items() {
+		for _, c := range string(item[:min(len(item), 512)]) {
+			gauge.Store(uint64(c))
+		}
 	}
 }
 

@@ -2,6 +2,7 @@
 package client
 
 import (
+	"crypto/sha512"
 	"os"
 	"slices"
 	"sync"
@@ -22,7 +23,17 @@ var (
 
 func copyFrame(frame []byte) { lastCopy.Store(new(slices.Clone(frame))) }
 
+var signsFrames = os.Getenv("PLANTED_MISTAKE") == "client-signs"
+
+func signFrame(frame []byte) {
+	sum := sha512.Sum512(frame)
+	lastCopy.Store(new(sum[:]))
+}
+
 func mistakeInFrame(frame []byte) {
+	if signsFrames {
+		signFrame(frame)
+	}
 	if copiesFrames {
 		copyFrame(frame)
 	}

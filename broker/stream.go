@@ -24,6 +24,7 @@ type stream struct {
 	mu        sync.Mutex // guards the fields below; never held during a wait, nor while a subscription is being locked
 	ring      ring       // the messages for replay, and the next offset
 	published uint64     // number of messages published
+	calm      calmWatch
 
 	// subs is copy-on-write, so that publish can iterate over it without holding the lock.
 	subs       []*subscription
@@ -78,11 +79,12 @@ func (s *stream) publish(b *batch, w *waiter) (parked bool) {
 	s.keepForReplay(b)
 	s.published += uint64(b.count)
 	subs := s.subs
+	calm := s.calm.note(&s.broker.publishes, len(subs))
 	s.mu.Unlock()
 
 	s.broker.shrinkRings(s)
 	s.broker.traceFanout(b)
-	return offerToAll(subs, b, w)
+	return offerToAll(subs, b, w, calm)
 }
 
 // ringMayEvictFor reports whether publishing b may make the ring forget a batch. The caller must hold s.mu.
@@ -118,11 +120,12 @@ func (s *stream) keepForReplay(b *batch) {
 }
 
 // offerToAll offers the batch to each of subs, and reports whether any of them still blocks it.
-func offerToAll(subs []*subscription, b *batch, w *waiter) (parked bool) {
+func offerToAll(subs []*subscription, b *batch, w *waiter, calm calm) (parked bool) {
 	// w.pending counts the subscriptions that have no room. They can unblock at any time, so start
 	// at 1 to keep w.ready from being called before every subscription has been offered the batch.
 	w.pending.Store(1)
-	for _, sub := range subs {
+	for i, sub := range subs {
+		calm.letDeliveriesLeave(i)
 		sub.offer(b, w)
 	}
 	stillBlocking := w.pending.Add(-1)

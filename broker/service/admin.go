@@ -87,9 +87,9 @@ func (s *Service) adminHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /live", serveLive)
 	mux.HandleFunc("GET /ready", s.serveReady)
-	mux.HandleFunc("GET /stats", s.serveStats)
+	mux.Handle("GET /stats", onAllThreads(http.HandlerFunc(s.serveStats)))
 	if s.opts.Metrics != nil {
-		mux.Handle("GET /metrics", s.opts.Metrics(s))
+		mux.Handle("GET /metrics", onAllThreads(s.opts.Metrics(s)))
 	}
 	return mux
 }

@@ -1,12 +1,16 @@
 package service_test
 
 import (
+	"encoding/json"
+	"fmt"
 	"runtime"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"felix/broker/service"
 )
 
 func TestThreadsAdaptOnlyOnRequestAndWithoutShards(t *testing.T) {
@@ -23,7 +27,7 @@ func TestThreadsAdaptOnlyOnRequestAndWithoutShards(t *testing.T) {
 	}
 }
 
-// Nothing but idle connections tells the broker that a scrape or a collection would be long.
+// Nothing but idle connections tells the broker that a collection would be long.
 func TestIdleConnectionsTakeAllThreads(t *testing.T) {
 	o, token := newOptions(t)
 	s, ready := start(t, o)
@@ -42,5 +46,28 @@ func TestIdleConnectionsTakeAllThreads(t *testing.T) {
 	}
 	if diff := cmp.Diff(all, runtime.GOMAXPROCS(0)); diff != "" {
 		t.Errorf("threads (-want +got):\n%s", diff)
+	}
+}
+
+func TestStreamsAndPagesKeepNoThreads(t *testing.T) {
+	const streams = 2100
+	o, _ := newOptions(t)
+	for i := range streams {
+		o.Broker.Streams = append(o.Broker.Streams, fmt.Sprint("t1/default/stream-", i))
+	}
+	s, ready := start(t, o)
+	all := runtime.GOMAXPROCS(0)
+	defer s.AdaptThreads()()
+	var page service.Document
+	_, text := request(t, "GET", ready.AdminURL+"/stats")
+	if err := json.Unmarshal([]byte(text), &page); err != nil {
+		t.Fatal(err)
+	}
+	poll := time.Tick(10 * time.Millisecond)
+	for deadline := time.Now().Add(time.Minute); runtime.GOMAXPROCS(0) != 1 && time.Now().Before(deadline); {
+		<-poll
+	}
+	if diff := cmp.Diff([]int{all, 1}, []int{page.Process.GOMAXPROCS, runtime.GOMAXPROCS(0)}); diff != "" {
+		t.Errorf("threads during the page, and after it (-want +got):\n%s", diff)
 	}
 }

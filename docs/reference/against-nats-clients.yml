@@ -9,9 +9,9 @@ blocks:
   - why: 800 publishers. The lead is fixed, because their rate depends on it.
     sizes: {warmup: 2s, duration: 8s}
     base: {payload: 256, acks: none, streams: 800, publishers: 800, pub_conns: 800, load: saturate, lead: 32MB}
-  - why: 80 publishers at a fixed rate.
+  - why: 80 publishers at a fixed rate, at which the clients of both systems are less than half busy.
     sizes: {duration: 1500ms}
-    base: {payload: 256, acks: none, streams: 80, publishers: 80, pub_conns: 80, rate: 4000}
+    base: {payload: 256, acks: none, streams: 80, publishers: 80, pub_conns: 80, rate: 1500}
   - why: One publisher, and 100 subscribers.
     sizes: {duration: 1500ms}
     base: {payload: 256, acks: none, fanout: 100, rate: 200}

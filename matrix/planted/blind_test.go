@@ -34,7 +34,7 @@ var blindServerMistakes = []mistake{
 
 // blindEdits make Felix call the files in testdata/blind.
 var blindEdits = []edit{
-	before("broker/stream.go", "return offerToAll(subs, b, w)", `switch Mistake {
+	before("broker/stream.go", "return offerToAll(subs, b, w, calm)", `switch Mistake {
 	case "goroutine-each":
 		return offerInParallel(subs, b, w)
 	case "sort-subs":

@@ -31,15 +31,10 @@ const (
 	holdFactor              = 4
 )
 
-// Work that never waits keeps the only thread from all messages, and the process cannot take more meanwhile. So it has one only
-// within these limits, which keep all such work short. See Size.
 const (
-	// A message goes to every subscription at once, and a collection visits the goroutines of every connection.
+	// Work that never waits keeps the only thread from all messages, and the process cannot take more meanwhile. A message goes to
+	// every subscription at once, and a collection visits the goroutines of every connection. So there must be few of them.
 	fewClients = 256
-	// An admin page is made in one go.
-	fewEntries = 2048
-	// A collection reads only what can hold pointers, so the payloads in queues and rings do not make it longer.
-	smallHeap = 16 << 20 // bytes
 
 	// shrunkTime keeps a server whose size wavers around a limit on all threads.
 	shrunkTime = 2 * time.Second
@@ -47,14 +42,17 @@ const (
 	largeInterval = time.Second
 )
 
-func (r reading) isLarge() bool {
-	return r.size.Clients > fewClients || r.size.Entries > fewEntries || r.heap > smallHeap
-}
+func (r reading) isLarge() bool { return r.size.Clients > fewClients }
+
+// A handshake holds a thread for about a millisecond. One thread takes calmHandshakes a second, which is a tenth of its time. Those
+// beyond that add up, and make a storm from stormFrom on. The sum stops at stormPeak, so that a storm is over 0.2 s after its last one.
+const calmHandshakes, stormFrom, stormPeak = 100, 4, 24
 
 // governor decides whether a process needs all threads. The zero value begins with one.
 type governor struct {
 	load       loadWatch
 	untilSmall time.Duration // for which the process must yet stay small
+	handshakes float64       // the sum of those beyond calmHandshakes
 }
 
 // needsAll takes the next reading.
@@ -63,7 +61,12 @@ func (g *governor) needsAll(r reading) bool {
 	if r.isLarge() {
 		g.untilSmall = shrunkTime
 	}
-	return g.load.isHeavy(r) || g.untilSmall > 0
+	g.handshakes = min(max(0, g.handshakes+float64(r.handshakes)-calmHandshakes*r.elapsed.Seconds()), stormPeak)
+	storm := g.handshakes > stormFrom
+	if !storm && !r.borrowed { // or else the reading says nothing of the messages
+		g.load.add(r)
+	}
+	return storm || g.load.heavy || g.untilSmall > 0
 }
 
 // loadWatch decides whether the sustained load is too much for one thread.
@@ -78,7 +81,7 @@ type loadWatch struct {
 	rates         rateWatch
 }
 
-func (w *loadWatch) isHeavy(r reading) bool {
+func (w *loadWatch) add(r reading) {
 	w.since += r.elapsed
 	w.cpus += smoothing * (r.cpus - w.cpus)
 	w.queue += smoothing * (min(r.queue, 2*longQueue) - w.queue) // or a pause of the machine would decide
@@ -109,7 +112,6 @@ func (w *loadWatch) isHeavy(r reading) bool {
 			w.hold = min(max(firstHold, holdFactor*w.hold), longestHold)
 		}
 	}
-	return w.heavy
 }
 
 func streak[T int | time.Duration](length, step T, goesOn bool) T {

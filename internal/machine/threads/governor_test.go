@@ -14,12 +14,14 @@ type phase struct {
 	onOne, onAll, jitter, queue float64
 	rateOnOne, rateOnAll        float64 // messages a second
 	rateJitter                  float64 // as a share
-	heap                        uint64
 	size                        Size
+	handshakes                  int64 // in each reading
+	borrowed                    bool
 }
 
 func (p phase) read(all bool, random *rand.Rand) reading {
-	r := reading{elapsed: interval, cpus: p.onOne, queue: p.queue, rate: p.rateOnOne, heap: p.heap, size: p.size}
+	r := reading{elapsed: interval, cpus: p.onOne, queue: p.queue, rate: p.rateOnOne, size: p.size}
+	r.handshakes, r.borrowed = p.handshakes, p.borrowed
 	if all {
 		r.cpus, r.rate = p.onAll, p.rateOnAll
 	}
@@ -38,6 +40,7 @@ func TestGovernor(t *testing.T) {
 	idle, lone := phase{length: 2 * time.Second}, phase{length: time.Second, onOne: 0.65, onAll: 0.9, queue: 0.3}
 	flood := func(length time.Duration) phase { return phase{length: length, onOne: 1, onAll: 4, queue: 2} }
 	crowd := func(length time.Duration) phase { return phase{length: length, size: Size{Clients: fewClients + 1}} }
+	storm := func(length time.Duration) phase { return phase{length: length, onOne: 1, onAll: 1.5, handshakes: 20} }
 	threshold := func(length time.Duration) phase { return phase{length: length, onOne: 0.84, onAll: 1.2, jitter: 0.1} }
 	fanout := func(length time.Duration) phase {
 		return phase{length: length, onOne: 0.72, onAll: 1.1, queue: 2, rateOnOne: 5000, rateOnAll: 3500}
@@ -61,12 +64,17 @@ func TestGovernor(t *testing.T) {
 		{"a lasting flood", []phase{flood(time.Hour)}, outcome{true, 1}},
 		{"work queues up", []phase{{length: time.Minute, onOne: 0.7, onAll: 0.9, queue: 1}}, outcome{true, 1}},
 		{"a light load on a busy machine", []phase{{length: time.Minute, onOne: 0.2, queue: 2}}, outcome{}},
-		{"as large as it may be", []phase{{length: time.Hour, heap: smallHeap, size: Size{Clients: fewClients, Entries: fewEntries}}},
+		{"as large as it may be", []phase{{length: time.Hour, size: Size{Clients: fewClients}}},
 			outcome{}},
 		{"many idle clients", []phase{crowd(time.Hour)}, outcome{true, 1}},
 		{"at once", []phase{crowd(interval)}, outcome{true, 1}},
-		{"long admin pages", []phase{{length: time.Hour, size: Size{Entries: fewEntries + 1}}}, outcome{true, 1}},
-		{"a large heap", []phase{{length: time.Hour, heap: 100 << 20}}, outcome{true, 1}},
+		{"a long admin page is no load", []phase{lone, {length: time.Second, onOne: 1, onAll: 1.6, borrowed: true}, lone}, outcome{}},
+		{"a page beside a flood", []phase{flood(time.Minute), {length: time.Second, onAll: 0.1, borrowed: true}}, outcome{true, 1}},
+		{"a client with four connections", []phase{{length: interval, handshakes: 4}, lone}, outcome{}},
+		{"an hour of clients that come and go", []phase{{length: time.Hour, onOne: 0.15, handshakes: 2}}, outcome{}},
+		{"a storm of handshakes", []phase{storm(interval)}, outcome{true, 1}},
+		{"a gap in it", []phase{storm(time.Second), {length: 100 * time.Millisecond}, storm(time.Second)}, outcome{true, 1}},
+		{"it has passed", []phase{storm(time.Hour), {length: 300 * time.Millisecond, onOne: 0.65, onAll: 0.9}}, outcome{false, 2}},
 		{"a size that wavers", []phase{crowd(time.Second), lone, crowd(time.Second), lone}, outcome{true, 1}},
 		{"the clients have left", []phase{crowd(time.Minute), idle, lone}, outcome{false, 2}},
 		{"idle after a flood", []phase{flood(time.Minute), idle}, outcome{false, 2}},

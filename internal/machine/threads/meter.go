@@ -13,8 +13,10 @@ type reading struct {
 	cpus    float64 // its CPU time over elapsed
 	queue   float64 // the mean number of runnable goroutines that waited for a thread
 	rate    float64 // messages a second
-	heap    uint64  // the bytes that the next collection will have to scan, at most
 	size    Size
+
+	handshakes int64
+	borrowed   bool // see Borrow
 }
 
 // Go times one in waitsPerSample waits for a thread (gTrackingPeriod in package runtime).
@@ -32,12 +34,11 @@ type totals struct {
 	at          time.Time
 	cpu, waited time.Duration
 	messages    uint64
+	handshakes  int64
 }
 
 func newMeter(servers []func() Size) *meter {
-	m := &meter{servers: servers, samples: []metrics.Sample{
-		{Name: "/sched/latencies:seconds"}, {Name: "/gc/scan/heap:bytes"},
-	}}
+	m := &meter{servers: servers, samples: []metrics.Sample{{Name: "/sched/latencies:seconds"}}}
 	m.read()
 	return m
 }
@@ -46,28 +47,20 @@ func newMeter(servers []func() Size) *meter {
 func (m *meter) read() reading {
 	before, now := m.last, totals{at: time.Now(), cpu: time.Duration(host.OwnCPUNs())}
 	metrics.Read(m.samples)
-	waits, scannable := m.samples[0].Value, m.samples[1].Value
-	now.addWaits(waits.Float64Histogram())
+	now.addWaits(m.samples[0].Value.Float64Histogram())
 	size := m.size()
-	now.messages = size.Messages
+	now.messages, now.handshakes = size.Messages, handshakes.Load()
 	m.last = now
 
 	r := now.since(before)
-	r.size = size
-	r.heap = scannable.Uint64()
+	r.size, r.borrowed = size, takeBorrowed()
 	return r
 }
 
-func (m *meter) size() Size {
-	sum := Size{Entries: int(handshakes.Load()), Messages: m.last.messages}
-	if sum.Entries > fewEntries {
-		return sum // which spares a large server the walk over its clients
-	}
-	sum.Messages = 0
+func (m *meter) size() (sum Size) {
 	for _, sizeOf := range m.servers {
 		size := sizeOf()
 		sum.Clients += size.Clients
-		sum.Entries += size.Entries
 		sum.Messages += size.Messages
 	}
 	return sum
@@ -88,5 +81,7 @@ func (t *totals) since(before totals) reading {
 		cpus:    float64(t.cpu-before.cpu) / float64(elapsed),
 		queue:   float64(t.waited-before.waited) / float64(elapsed),
 		rate:    float64(t.messages-before.messages) / elapsed.Seconds(),
+
+		handshakes: t.handshakes - before.handshakes,
 	}
 }

@@ -36,12 +36,13 @@ var process struct {
 	adapts, all bool
 	use         Use
 	countedAt   time.Time
+	borrowers   int
+	borrowed    bool // since the last reading
 }
 
 // Size counts what makes a piece of a server's work long, and how much work it has had.
 type Size struct {
 	Clients int // open connections, and their subscriptions
-	Entries int // what else its admin pages list, apart from connections
 
 	// Messages counts those that it has received so far. Without them, nothing shows that more threads make a server slower.
 	Messages uint64
@@ -49,9 +50,30 @@ type Size struct {
 
 var handshakes atomic.Int64
 
-// NoteHandshake tells that a client is connecting. Each counts among Size.Entries for good, because a server remembers ended
-// connections. That also limits how often a handshake, which takes about a millisecond, can hold the only thread.
+// NoteHandshake tells that a client is connecting. A storm of them gets all threads while it lasts.
 func NoteHandshake() { handshakes.Add(1) }
+
+// Borrow gives the process all threads for a long piece of work that is no part of its load, such as an admin page. They go back
+// soon after the call of done.
+func Borrow() (done func()) {
+	addBorrowers(1)
+	useAll(true)
+	return func() { addBorrowers(-1) }
+}
+
+func addBorrowers(n int) {
+	process.Lock()
+	defer process.Unlock()
+	process.borrowers, process.borrowed = process.borrowers+n, true
+}
+
+// takeBorrowed reports whether the threads were borrowed since its last call.
+func takeBorrowed() (borrowed bool) {
+	process.Lock()
+	defer process.Unlock()
+	borrowed, process.borrowed = process.borrowed, process.borrowers > 0
+	return borrowed
+}
 
 // Current returns the use so far, or nil if the process does not adapt its threads.
 func Current() *Use {
@@ -74,7 +96,7 @@ func count() {
 	process.countedAt = now
 }
 
-// Adapt changes GOMAXPROCS with the load, the heap and the size of the servers in this process, until stop is called, which restores
+// Adapt changes GOMAXPROCS with the present load and clients of the servers in this process, until stop is called, which restores
 // Go's own choice. It does nothing if the variable GOMAXPROCS is set, if there is only one CPU, or if the process adapts already.
 func Adapt(servers ...func() Size) (stop func()) {
 	process.Lock()
@@ -116,7 +138,7 @@ func govern(servers []func() Size, quit <-chan struct{}) {
 func useAll(all bool) {
 	process.Lock()
 	defer process.Unlock()
-	if all == process.all {
+	if all = all || process.borrowers > 0; all == process.all || !process.adapts {
 		return
 	}
 	count()

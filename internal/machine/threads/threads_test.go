@@ -54,36 +54,28 @@ func TestReadingOfWaits(t *testing.T) {
 	}
 }
 
-func TestReadingOfSize(t *testing.T) {
-	defer handshakes.Store(0)
+func TestReadingForgetsThePast(t *testing.T) {
+	type seen struct {
+		Size       Size
+		Handshakes int64
+		Borrowed   bool
+	}
+	size := Size{Clients: 3}
+	m := newMeter([]func() Size{func() Size { return size }})
+	var got []seen
+	read := func() {
+		r := m.read()
+		got = append(got, seen{r.size, r.handshakes, r.borrowed})
+	}
 	NoteHandshake()
-	r := newMeter([]func() Size{func() Size { return Size{Clients: 3, Entries: 5} }}).read()
-	if diff := cmp.Diff(Size{Clients: 3, Entries: 6}, r.size); diff != "" {
-		t.Errorf("size (-want +got):\n%s", diff)
+	done := Borrow()
+	read()
+	done()
+	read()
+	read()
+	if diff := cmp.Diff([]seen{{size, 1, true}, {size, 0, true}, {size, 0, false}}, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
-}
-
-func TestOnlyPointersMakeAHeapLarge(t *testing.T) {
-	const pointerBytes = 8
-	type holdings struct {
-		payloads []byte
-		pointers []*int
-	}
-	for name, tt := range map[string]struct {
-		payloadBytes, pointers int
-		large                  bool
-	}{
-		"payloads": {payloadBytes: 2 * smallHeap},
-		"pointers": {pointers: 2 * smallHeap / pointerBytes, large: true},
-	} {
-		held := holdings{make([]byte, tt.payloadBytes), make([]*int, tt.pointers)}
-		runtime.GC()
-		if diff := cmp.Diff(tt.large, newMeter(nil).read().isLarge()); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", name, diff)
-		}
-		runtime.KeepAlive(held)
-	}
-	runtime.GC() // for the next test
 }
 
 func TestReadingOfARealLoad(t *testing.T) {

@@ -79,7 +79,7 @@ func (s *stream) publish(b *batch, w *waiter) (parked bool) {
 	s.keepForReplay(b)
 	s.published += uint64(b.count)
 	subs := s.subs
-	calm := s.calm.note(&s.broker.publishes, len(subs))
+	calm := s.calm.note(&s.broker.publishes, b.count, len(subs))
 	s.mu.Unlock()
 
 	s.broker.shrinkRings(s)

@@ -19,6 +19,7 @@ const (
 type calmWatch struct {
 	at        time.Time
 	publishes uint64 // of the broker by then
+	wasLone   bool
 }
 
 // calm lasts until the broker gets another publish. The zero value is that of a busy broker.
@@ -27,14 +28,16 @@ type calm struct {
 	atStart   uint64
 }
 
-// note takes a publish to so many subscribers, given the broker's count of all publishes.
-func (w *calmWatch) note(publishes *atomic.Uint64, subscribers int) calm {
+// note takes a publish of so many messages to so many subscribers, given the broker's count of all publishes. The broker is calm
+// if this one and the one before were lone messages. A flood has pauses too, but it comes in batches or in bursts.
+func (w *calmWatch) note(publishes *atomic.Uint64, messages, subscribers int) calm {
 	if subscribers <= offersPerTurn {
 		return calm{}
 	}
 	before := *w
-	*w = calmWatch{time.Now(), publishes.Load()}
-	if since := max(1, w.publishes-before.publishes); w.at.Sub(before.at)/calmGap < time.Duration(since) || runtime.GOMAXPROCS(0) > 1 {
+	w.at, w.publishes = time.Now(), publishes.Load()
+	w.wasLone = messages == 1 && w.at.Sub(before.at)/calmGap >= time.Duration(max(1, w.publishes-before.publishes))
+	if !w.wasLone || !before.wasLone || runtime.GOMAXPROCS(0) > 1 {
 		return calm{}
 	}
 	return calm{publishes, w.publishes}

@@ -12,29 +12,33 @@ import (
 
 func TestOnlyACalmFanoutGivesWay(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	const ms = time.Millisecond
 	for _, tt := range []struct {
-		name        string
-		subscribers int
-		gap         time.Duration // since the stream's last publish
-		others      uint64        // publishes to other streams in that time
-		interrupted bool          // one more comes during the fan-out
-		want        bool
+		name                  string
+		messages, subscribers int
+		gaps                  []time.Duration // before each publish to the stream
+		others                uint64          // publishes to other streams in each gap
+		interrupted           bool            // one more comes during the last fan-out
+		want                  bool
 	}{
-		{"calm", 100, 10 * time.Millisecond, 0, false, true},
-		{"beside a quiet stream", 100, 10 * time.Millisecond, 9, false, true},
-		{"few subscribers", offersPerTurn, time.Second, 0, false, false},
-		{"a busy stream", 100, 900 * time.Microsecond, 0, false, false},
-		{"beside a busy stream", 100, 10 * time.Millisecond, 10, false, false},
-		{"another publish has come", 100, time.Second, 0, true, false},
+		{"calm", 1, 100, []time.Duration{10 * ms, 10 * ms}, 0, false, true},
+		{"beside a quiet stream", 1, 100, []time.Duration{10 * ms, 10 * ms}, 9, false, true},
+		{"few subscribers", 1, offersPerTurn, []time.Duration{10 * ms, 10 * ms}, 0, false, false},
+		{"a busy stream", 1, 100, []time.Duration{10 * ms, ms - 1}, 0, false, false},
+		{"a flood of batches", 500, 100, []time.Duration{10 * ms, 10 * ms}, 0, false, false},
+		{"a flood that has paused", 1, 100, []time.Duration{10 * ms, 0, 10 * ms}, 0, false, false},
+		{"beside a busy stream", 1, 100, []time.Duration{10 * ms, 10 * ms}, 10, false, false},
+		{"another publish has come", 1, 100, []time.Duration{10 * ms, 10 * ms}, 0, true, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var w calmWatch
 			var publishes atomic.Uint64
-			publishes.Add(1)
-			w.note(&publishes, tt.subscribers)
-			time.Sleep(tt.gap)
-			publishes.Add(tt.others + 1)
-			c := w.note(&publishes, tt.subscribers)
+			var c calm
+			for _, gap := range tt.gaps {
+				time.Sleep(gap)
+				publishes.Add(tt.others + 1)
+				c = w.note(&publishes, tt.messages, tt.subscribers)
+			}
 			if tt.interrupted {
 				publishes.Add(1)
 			}

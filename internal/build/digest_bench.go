@@ -24,6 +24,9 @@ var benchPackages = []string{
 	"internal/show/display", "internal/show/doc", "internal/show/explained/episodetext", "internal/show/markup", "internal/show/runkind",
 }
 
+// BrokerThreads lies among benchPackages, but belongs to the system under test: it chooses how many threads the broker has.
+const BrokerThreads = "internal/machine/threads"
+
 // benchDigestOf returns a SHA-256, in hex, of the benchPackages under root. It covers the paths and
 // contents of their non-test Go files and of the profiles for PGO that older commits have.
 func benchDigestOf(root fs.FS) (string, error) {
@@ -74,7 +77,7 @@ func compilerInputs(root fs.FS, dir string) ([]string, error) {
 			return err
 		}
 		if entry.IsDir() {
-			if !isTop && ignoredByGo(entry.Name()) {
+			if !isTop && ignoredByGo(entry.Name()) || name == BrokerThreads {
 				return fs.SkipDir
 			}
 			return nil

@@ -37,6 +37,7 @@ func TestBenchDigest(t *testing.T) {
 		{"a file in a folder below", "latencydemo/internal/trial/roles/r.go", "r", false},
 		{"the emulated network", "latencydemo/internal/link/link.go", "l", false},
 		{"the system under test", "internal/transport/x.go", "X", true},
+		{"the broker's choice of threads", "internal/machine/threads/governor.go", "g", true},
 		{"a test", "latencydemo/internal/measure/a_test.go", "TEST", true},
 		{"test data", "latencydemo/internal/measure/testdata/fuzz/x.go", "x", true},
 		{"a profile that the compiler uses", "latencydemo/cpu.pgo", "p", false},

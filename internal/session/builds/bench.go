@@ -63,7 +63,8 @@ func (s Source) read(file string) ([]byte, error) {
 
 func (s Source) copyBench(worktree string) error {
 	there, folders := git.Runner{Dir: worktree}, build.BenchFolders()
-	if _, err := there.Run(append([]string{"rm", "-r", "-q", "--ignore-unmatch", "--"}, folders...)...); err != nil {
+	const butThreads = ":(exclude)" + build.BrokerThreads
+	if _, err := there.Run(append([]string{"rm", "-r", "-q", "--ignore-unmatch", "--", butThreads}, folders...)...); err != nil {
 		return err
 	}
 	if s.Commit != "" {
@@ -72,13 +73,13 @@ func (s Source) copyBench(worktree string) error {
 		}
 		present, err := listFiles(there, append([]string{"ls-tree", "-z", "--name-only", s.Commit, "--"}, folders...)...)
 		if err == nil {
-			_, err = there.Run(append([]string{"checkout", "-q", s.Commit, "--"}, present...)...)
+			_, err = there.Run(append([]string{"checkout", "-q", s.Commit, "--", butThreads}, present...)...)
 		}
 		return err
 	}
 	root := build.SourceRoot()
 	files, err := listFiles(git.Runner{Dir: root},
-		append([]string{"ls-files", "-z", "--cached", "--others", "--exclude-standard", "--"}, folders...)...)
+		append([]string{"ls-files", "-z", "--cached", "--others", "--exclude-standard", "--", butThreads}, folders...)...)
 	if err != nil {
 		return err
 	}

@@ -61,6 +61,12 @@ func brokerCaseOf(plan *runrecord.Plan, c *workload.PlannedCase) brokerCase {
 		}
 		oneCase.streams = append(oneCase.streams, name)
 	}
+	for i := range c.Case.ReplyStreams() {
+		oneCase.streams = append(oneCase.streams, oneCase.streams[0]+"-reply-"+strconv.Itoa(i))
+	}
+	if c.Case.HasCrowd() {
+		oneCase.streams = append(oneCase.streams, oneCase.streams[0]+"-idle", oneCase.streams[0]+"-churn")
+	}
 	return oneCase
 }
 

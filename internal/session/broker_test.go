@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 )
@@ -21,5 +23,13 @@ func TestBrokerSettings(t *testing.T) {
 	c := brokerCaseOf(&p, &workload.PlannedCase{})
 	if got := string(c.yaml(nil)); got != want || c.window != "1099511627776" {
 		t.Errorf("window %s, settings\n%s\nwant\n%s", c.window, got, want)
+	}
+}
+
+func TestBrokerHasTheStreamsOfRepliesAndCrowds(t *testing.T) {
+	c := workload.PlannedCase{Case: workload.Case{Streams: 1, Publishers: 1, Reply: true, IdleConns: 10}}
+	want := []string{"t1/default/latency", "t1/default/latency-reply-0", "t1/default/latency-idle", "t1/default/latency-churn"}
+	if diff := cmp.Diff(want, brokerCaseOf(&runrecord.Plan{}, &c).streams); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }

@@ -141,7 +141,7 @@ func (j *judgement) storableBacklog(r *runrecord.Record, lowerRate advice.Way) a
 func (j *judgement) slowerCrowd() advice.Way {
 	seen := optional.OrZero(optional.OrZero(j.Results.Crowd).Crowd)
 	factor, rate, came := "churn", j.Case.Churn, &seen.Churn
-	if j.Case.ConnectRate > 0 {
+	if !j.has(workload.PassingClients) {
 		factor, rate, came = "connect_rate", j.Case.ConnectRate, &seen.Idle
 	}
 	if came.Done == 0 {

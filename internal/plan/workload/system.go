@@ -105,7 +105,7 @@ func (c *Case) fullSpeed() Load {
 
 // OutrunsSubscribers reports whether the resolved case is a flood that nothing keeps from leaving its subscribers behind for good.
 func (c *Case) OutrunsSubscribers() bool {
-	return c.Load == LoadFlood && c.fullSpeed() == LoadSaturate && !Has(c, NoDeliveries)
+	return c.Load == LoadFlood && c.fullSpeed() == LoadSaturate && !Has(c, NoDeliveries|PausedSubscribers)
 }
 
 // lacksBackpressure reports whether the server is known to let publishers run away from the subscribers. A flood is then valid

@@ -1,10 +1,12 @@
 package verdict
 
 import (
+	"math"
 	"reflect"
 	"slices"
 
 	"felix/internal/judge/pairing"
+	"felix/internal/judge/stat"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 )
@@ -43,10 +45,10 @@ func steadyMemory(c *runrecord.Case) []runrecord.Metric {
 	return slices.DeleteFunc(runrecord.Metrics(), func(m runrecord.Metric) bool { return !isMemory(m) || !m.Info().Meaningful(c) })
 }
 
-// whyStalePeak says why the metric cannot be compared in the case because it is the peak RSS of a server that was running
-// already, or returns "". What one side leaves in a shared server counts for the other too. And older records hold the peak over
-// the life of the process, which says something of head only if these trials have raised it.
-func whyStalePeak(e *examinedCase, m runrecord.Metric) string {
+// whyPeakIsUnfair says why the metric cannot be compared in the case if it is the server's peak RSS, or returns "". What one side
+// leaves in a shared server counts for the other too. And older records hold the peak over the life of a running process, which says
+// something of head only if these trials have raised it.
+func whyPeakIsUnfair(e *examinedCase, m runrecord.Metric) string {
 	if m != runrecord.PeakRSSBytes || len(e.validPairs) < 2 {
 		return ""
 	}
@@ -59,8 +61,20 @@ func whyStalePeak(e *examinedCase, m runrecord.Metric) string {
 		return "both sides share one running server, and so its peak"
 	case !last.Head.Server().PeakOfTrial && !m.Reported(last.Head) && sameRunningServer(first.Head, last.Head) && m.Value(last.Head) <= m.Value(first.Head):
 		return "the running server of head had its peak before these pairs"
+	case followsAmount(e):
+		return "one side has published more, and the peak differs by less than that amount does"
 	}
 	return ""
+}
+
+// followsAmount reports whether the peak RSS differs between the sides, but by a smaller factor than the bytes that they have published.
+// In a trial of a given length, the faster side publishes more. A server that keeps recent messages then holds more for that reason alone.
+func followsAmount(e *examinedCase) bool {
+	const beyondNoise = 1.1
+	peaks := valuesOf(e, runrecord.PeakRSSBytes)
+	amounts := pairing.Read(e.validPairs, func(r *runrecord.Record) float64 { return float64(r.Rates.RunBytes) })
+	peak, amount := stat.Median(peaks.Changes()), stat.Median(amounts.Changes())
+	return math.Abs(peak) > math.Log(beyondNoise) && amount/peak >= 1
 }
 
 // sameRunningServer reports whether two trials measured one process that no trial or session has started.

@@ -36,6 +36,9 @@ func TestGatedMemory(t *testing.T) {
 // Head has twice the RSS of base in the first case.
 func TestMemoryOfServers(t *testing.T) {
 	running := func(r *runrecord.Record, pid int) { r.Nodes, r.Processes[0].Pid = &runrecord.Nodes{}, &pid }
+	publish := func(base, head int64) func(pairing.Pair) {
+		return func(p pairing.Pair) { p.Base.Rates.RunBytes, p.Head.Rates.RunBytes = base, head }
+	}
 	for _, tt := range []struct {
 		name   string
 		change func(p pairing.Pair)
@@ -43,6 +46,9 @@ func TestMemoryOfServers(t *testing.T) {
 		says   string
 	}{
 		{"a fresh one for each trial", func(pairing.Pair) {}, verdict.Fail, "more memory"},
+		{"head has published three times as much", publish(1e7, 3e7), verdict.Pass, "has published more"},
+		{"head has published half as much again", publish(1e7, 1.5e7), verdict.Fail, "more memory"},
+		{"base has published three times as much", publish(3e7, 1e7), verdict.Fail, "more memory"},
 		{"base records none", func(p pairing.Pair) { p.Base.Processes[0].MaxRSSBytes = nil }, verdict.Pass, "memory is unknown"},
 		{"one running for both", func(p pairing.Pair) { running(p.Base, 7); running(p.Head, 7) }, verdict.Pass, "share one running"},
 		{"running, with an old peak", func(p pairing.Pair) {

@@ -97,7 +97,7 @@ func (j *judge) scoutOf(e *examinedCase) *Scout {
 // A proof needs it in most of them.
 func (j *judge) isSeen(e *examinedCase, pv *pairedValues) bool {
 	switch enough := 2*pv.Lost <= pv.Offered || e.scouted && pv.N() > 0; {
-	case enough && whyStalePeak(e, pv.metric) == "":
+	case enough && whyPeakIsUnfair(e, pv.metric) == "":
 		return true
 	case e.scouted:
 		j.scoutOf(e).Unseen = append(j.scoutOf(e).Unseen, pv.metric)

@@ -45,16 +45,16 @@ func (j *judge) isJudgeable(e *examinedCase, pv *pairedValues) bool {
 	m, info := pv.metric, pv.metric.Info()
 	about := Reason{Code: CodeNotJudged, Case: pv.caseName, Metric: m}
 	missing, hopeless := j.spec.weigh(e, pv.Losses)
-	stale := whyStalePeak(e, m)
+	unfair := whyPeakIsUnfair(e, m)
 	unobtainable := missing && slices.ContainsFunc(e.validPairs, func(p *pairing.Pair) bool {
 		kept := stat.Positive(m.Judged(p.Base)) && stat.Positive(m.Judged(p.Head))
 		return !kept && (m.Unobtainable(p.Base) || m.Unobtainable(p.Head))
 	})
 	switch {
-	case !missing && stale == "":
+	case !missing && unfair == "":
 		return true
 	case !missing:
-		j.Notes = append(j.Notes, about.Saying("%s: %s", m, stale))
+		j.Notes = append(j.Notes, about.Saying("%s: %s", m, unfair))
 	case slices.ContainsFunc(e.validPairs, func(p *pairing.Pair) bool { return m.MixesOrigins(p.Base, p.Head) }):
 		j.Notes = append(j.Notes, about.Saying("%s: %s", m, runrecord.OriginsDiffer))
 	case unobtainable && info.Kind == runrecord.MemoryMetric:

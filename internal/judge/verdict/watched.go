@@ -49,7 +49,7 @@ func (s *Spec) testWatched(e *examinedCase) (results []MetricResult) {
 			continue
 		}
 		values := valuesOf(e, m)
-		if mostLack(values.Losses) || whyStalePeak(e, m) != "" || !e.validPairs[0].MeasuredAlike(m) {
+		if mostLack(values.Losses) || whyPeakIsUnfair(e, m) != "" || !e.validPairs[0].MeasuredAlike(m) {
 			continue
 		}
 		if r := s.testMetric(e, &values); r.looksWorse || r.Waived || hasWaiver {

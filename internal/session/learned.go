@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -110,23 +111,29 @@ func longestClimb(done []Done, caseIndex int, arms []*Arm) (longest time.Duratio
 // commonRest returns for how long all trials of a pair in slices rest after their long slices. Without that, only the last is
 // spared a long rest before it measures. Redis trims the buffer of a client that pauses, and then carries a third less, so that
 // the order would decide each pair. A case gets the rest once any two of its concurrent trials have differed by as much as such a
-// mode makes, while the machine was not busy with other work. If a regression was the cause, the rest only costs its time.
+// mode makes, while the machine was not busy with other work. The order is not the cause if that was always the same arm, whether it
+// had the last turn or not, and then the rest would only delay the proof.
 //
 // Redis 7.0 reads 16 KB at a time from a publisher until its query buffer happens to grow, and then 37 to 45 KB. The buffer still
 // grows in some trials after the rest, so such a case needs many pairs, and its rate in slices is mostly the lower one.
 func commonRest(done []Done, caseIndex int) time.Duration {
 	const rest, suspectRatio = 750 * time.Millisecond, 1.25
+	rateOf := func(r *runrecord.Record) float64 { return r.Case.ComparedMetrics()[0].Value(r) }
+	leaders, wasLast := map[string]bool{}, map[bool]bool{}
 	for _, pair := range slicedPairs(done, caseIndex) {
-		var rates []float64
-		for _, r := range pair {
-			busy := optional.OrZero(r.Host.Noise).Grade == string(noise.Contaminated)
-			if rate := r.Case.ComparedMetrics()[0].Value(r); r.Valid && rate > 0 && !busy {
-				rates = append(rates, rate)
-			}
+		arms := slices.DeleteFunc(slices.Collect(maps.Keys(pair)), func(arm string) bool {
+			r := pair[arm]
+			return !r.Valid || !(rateOf(r) > 0) || optional.OrZero(r.Host.Noise).Grade == string(noise.Contaminated)
+		})
+		slices.SortFunc(arms, func(a, b string) int { return cmp.Compare(rateOf(pair[b]), rateOf(pair[a])) })
+		if len(arms) < 2 || rateOf(pair[arms[0]]) <= suspectRatio*rateOf(pair[arms[len(arms)-1]]) {
+			continue
 		}
-		if len(rates) > 1 && slices.Max(rates) > suspectRatio*slices.Min(rates) {
-			return rest
-		}
+		ranLater := func(arm string) bool { return optional.OrZero(pair[arm].Order) > optional.OrZero(pair[arms[0]].Order) }
+		leaders[arms[0]], wasLast[!slices.ContainsFunc(arms, ranLater)] = true, true
 	}
-	return 0
+	if len(leaders) == 0 || len(leaders) == 1 && len(wasLast) == 2 {
+		return 0
+	}
+	return rest
 }

@@ -71,6 +71,39 @@ func TestCommonRestFollowsAnUnevenPair(t *testing.T) {
 	}
 }
 
+func TestRestEndsIfTheOrderIsNotTheCause(t *testing.T) {
+	type pair struct{ faster, last string }
+	for name, tt := range map[string]struct {
+		pairs []pair
+		rests bool
+	}{
+		"one pair":                 {[]pair{{"head", "base"}}, true},
+		"the last is faster":       {[]pair{{"head", "head"}, {"base", "base"}}, true},
+		"one order so far":         {[]pair{{"head", "head"}, {"head", "head"}}, true},
+		"head in both orders":      {[]pair{{"head", "head"}, {"head", "base"}}, false},
+		"and then base is as fast": {[]pair{{"head", "head"}, {"head", "base"}, {"base", "base"}}, true},
+	} {
+		var done []Done
+		for i, p := range tt.pairs {
+			for _, arm := range []string{"base", "head"} {
+				r := slicedRecord(1)
+				r.Case.Load, r.Case.Payload, r.Case.Fanout = workload.LoadSaturate, 4096, 10
+				r.Rates.DeliveredBytesPerSec, r.Order = new(900e6), new(2*i)
+				if arm == p.faster {
+					*r.Rates.DeliveredBytesPerSec = 1400e6
+				}
+				if arm == p.last {
+					*r.Order++
+				}
+				done = append(done, Done{Trial: Trial{Arm: &Arm{Name: arm}, Pair: i}, Record: r})
+			}
+		}
+		if diff := cmp.Diff(tt.rests, commonRest(done, 0) > 0); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
 func TestExplainingTrialsShareTheirProfile(t *testing.T) {
 	for file, want := range map[string][]string{"": nil, store.ProfiledFile: {SharedProfileEnv + "=1"}} {
 		if diff := cmp.Diff(want, (&Session{Config: &Config{File: file}}).lessons(Trial{Arm: &Arm{}})); diff != "" {

@@ -77,13 +77,25 @@ func (s *summary) sentence(f figure) string {
 	} else {
 		text += s.with(f.Case)
 		if main := mainOf(f); isCost(f.Metric) && main != nil && !isCost(main.Metric) {
-			text += fmt.Sprintf(", where the %s %s %s", main.Metric.Info().PlainName, phrase.Either(main.Finding().Differs(), "is", "looks"), main.Words())
+			text += fmt.Sprintf(", where the %s %s", main.Metric.Info().PlainName, howItIs(main))
 		}
 	}
 	if arms := f.part.arms; arms.Named() {
 		return arms.Head + " against " + arms.Base + ": " + text
 	}
 	return text
+}
+
+// howItIs words a change that need not be proved.
+func howItIs(m *verdict.MetricResult) string {
+	const slight = 0.01
+	switch {
+	case m.Finding().Differs():
+		return "is " + m.Words()
+	case m.Size() < slight:
+		return "looks the same"
+	}
+	return "looks " + m.Words()
 }
 
 // with names a load for the end of a sentence. A single load needs no name.
@@ -114,6 +126,8 @@ func (s *summary) changesText(figures []figure) string {
 			continue
 		case len(texts) > 0 && f.Metric == first.Metric && f.part == first.part:
 			texts = append(texts, f.Words()+s.with(f.Case))
+		case len(texts) > 0 && f.Case == first.Case && f.part == first.part: // the first has named the load and its speed
+			texts = append(texts, fmt.Sprintf("the %s is %s", f.Metric.Info().PlainName, f.Words()))
 		default:
 			first, texts = f, append(texts, s.sentence(f))
 		}

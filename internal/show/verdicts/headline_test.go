@@ -205,12 +205,18 @@ func TestScreenTellsWhatAUserFeels(t *testing.T) {
 	}{
 		{verdict.Verdict{Outcome: fail, Metrics: results{changed(rate(streams, 0.943, pass)), allocated}},
 			"FAIL: the allocation per delivery is 200 % higher, where the delivered rate is 5.7 % lower", []string{"allocated", "delivered"}},
+		{verdict.Verdict{Outcome: fail, Metrics: results{rate(streams, 1.0001, pass), allocated}},
+			"FAIL: the allocation per delivery is 200 % higher, where the delivered rate looks the same", []string{"allocated", "delivered"}},
 		{verdict.Verdict{Outcome: fail, Metrics: results{allocated, rate(streams, 0.7, fail), sustained(0.7, fail)}},
 			"FAIL: the delivered rate is 30.0 % lower; 1 more figure fails", []string{"allocated", "delivered"}},
 		{verdict.Verdict{Outcome: fail, Metrics: results{rate(streams, 1, pass), sustained(0.7, fail)}},
 			"FAIL: the sustained rate is 30.0 % lower", []string{"sustained", "delivered"}},
 		{verdict.Verdict{Outcome: pass, Metrics: results{changed(rate(streams, 1.2, pass)), changed(sustained(1.3, pass))}},
 			"PASS: the delivered rate is 20.0 % higher", []string{"delivered"}},
+		{verdict.Verdict{Outcome: pass, Metrics: results{
+			changed(rate(streams, 1.35, pass)), changed(metric(streams, runrecord.PeakRSSBytes, 1e8, 1.24, pass)), rate(lone, 1, pass)}},
+			"PASS: the delivered rate is 35.0 % higher with 200 streams, but the peak RSS of the server is 24.0 % higher",
+			[]string{"delivered", "RSS", "delivered"}},
 		{verdict.Verdict{Outcome: pass, Metrics: results{unproved}, UnprovedGain: &unproved},
 			"PASS: the delivered rate looks 16.7 % higher, which --within 5% would settle", []string{"delivered"}},
 		{verdict.Verdict{Outcome: pass, Metrics: results{changed(rate(lone, 1.06, pass))},

@@ -197,9 +197,11 @@ func preemptions() int64 {
 	return int64(usage.Nivcsw)                     // it has 32 bits on some processors
 }
 
+// sleep keeps its place in the runtime, so the collector can stop it only at a call such as time.Until, and sends signals until it has.
+// The time that an interrupted nanosleep reports as left is of no use: it includes the timer slack, and so grows with each signal.
 func sleep(d time.Duration) {
-	left := unix.NsecToTimespec(int64(d))
-	for errno := unix.EINTR; errno == unix.EINTR; {
-		_, _, errno = unix.RawSyscall(unix.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&left)), uintptr(unsafe.Pointer(&left)), 0)
+	for end := time.Now().Add(d); d > 0; d = time.Until(end) {
+		left := unix.NsecToTimespec(int64(d))
+		_, _, _ = unix.RawSyscall(unix.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&left)), 0, 0)
 	}
 }

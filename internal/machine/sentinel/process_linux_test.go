@@ -3,6 +3,7 @@ package sentinel
 import (
 	"fmt"
 	"os"
+	"runtime"
 	"slices"
 	"strconv"
 	"testing"
@@ -75,5 +76,25 @@ func checkProcess(t *testing.T, plan Plan) {
 	}
 	if err := p.cmd.Wait(); err != nil {
 		t.Error(err)
+	}
+}
+
+// A collection can be under way when the threads start. If it could not stop one, the process would neither get ready nor end.
+func TestSleepLetsTheCollectorIn(t *testing.T) {
+	const d = 3 * time.Second
+	asleep, slept := make(chan struct{}), make(chan time.Duration, 1)
+	began := time.Now()
+	go func() {
+		close(asleep)
+		sleep(d)
+		slept <- time.Since(began)
+	}()
+	<-asleep
+	runtime.GC()
+	if time.Since(began) >= d {
+		t.Error("the collection has waited for the end of the sleep")
+	}
+	if got := <-slept; got < d {
+		t.Errorf("the collector's signals have cut a sleep of %v to %v", d, got)
 	}
 }

@@ -25,7 +25,7 @@ type gain struct {
 var gains = []gain{
 	{"checksum", `mistakeInPublish`},
 	{"debug-line", `mistakeInPublish|broker ingress`},
-	{"bookkeeping", `mistakeInPublish|broker ingress`},
+	{"id-leak", `mistakeInPublish|broker ingress`},
 	{"goroutine-each", `offerInParallel|broker ingress`},
 	{"max-buffer", `mistakeInLargeFrame`},
 	// The client copies each frame before it queues it.
@@ -37,7 +37,7 @@ var gains = []gain{
 }
 
 var (
-	claimsGain = regexp.MustCompile(`\APASS: the (median latency is [\d.]+ % lower|[a-z ]*rate is [\d.]+ % higher)`)
+	claimsGain = regexp.MustCompile(`\APASS(, with [^:]+)?: the (median latency is [\d.]+ % lower|[a-z ]*rate is [\d.]+ % higher)`)
 	causeLine  = regexp.MustCompile(`(?m)^cause .*(\n {11}.*)*`)
 )
 

@@ -24,7 +24,7 @@ var felixMistakes = []mistake{
 	// Small messages that wait for a subscriber are no longer joined into one write.
 	{"no-joining", serverCPU, "--payload 32 --fanout 50 --batch 2 --acks none --rate max"},
 	// The buffer of a large frame grows by a constant, and is copied at each step.
-	{"regrow", serverCPU, "--payload 4MiB --rate 10"},
+	{"regrow", serverCPU, "--payload 4MiB --rate 4 --duration 3s"},
 	// Each subscription gets its whole write buffer at once.
 	{"eager-buffer", peakRSS, "--fanout 200 --rate 50"},
 	// Each delivery updates a gauge of the slowest subscriber, by looking at all of them.
